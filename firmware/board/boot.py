@@ -30,7 +30,7 @@ if IS_CLIENT:
 # takes a third more for a moment.
 PARTS = ("raft.node",)
 CLIENT_PARTS = ("raft.remote.driver",)
-CONFIG_FILES = "raft-node.json", "config.json"  # as in raft/config.py
+CONFIG_FILE = "raft-node.json"  # as in raft/config.py
 
 
 def made(make_board, folder, state, mark):
@@ -102,16 +102,14 @@ def configuration(folder, trial):
 
 def unchecked(folder):
     """The configuration there; if something is wrong with it, `configuration` finds out."""
-    for name in CONFIG_FILES:
-        try:
-            with open(folder + name) as f:
-                if f.read(1) != "\ufeff":  # what editors of Windows put in front
-                    f.seek(0)
-                settings = json.load(f)
-            return settings if isinstance(settings, dict) else {}
-        except (OSError, ValueError):
-            pass
-    return {}
+    try:
+        with open(folder + CONFIG_FILE) as f:
+            if f.read(1) != "\ufeff":  # what editors of Windows put in front
+                f.seek(0)
+            settings = json.load(f)
+    except (OSError, ValueError):
+        return {}
+    return settings if isinstance(settings, dict) else {}
 
 
 def give_up(lives, folder):

@@ -19,7 +19,7 @@ LEADING = 0b1111111111111111, 0x000018
 class Led:
     """Shows what `wifi` (None: there is none to join) and `node` (None: not yet) are up to.
 
-    board: the key `board` of config.json, with the pin `led` and its kind: `plain`, `inverted` (it
+    board: that key of raft-node.json, with the pin `led` and its kind: `plain`, `inverted` (it
     lights when its pin is low) or `rgb` (WS2812).
     """
 

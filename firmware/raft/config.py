@@ -1,6 +1,6 @@
-"""What `config.json` must say for a node to run.
+"""What `raft-node.json` must say for a node to run.
 
-The node reads `raft-node.json`, or failing that `config.json`, from its working directory.
+The node reads that file from its working directory.
 
 - id, cluster: node id and cluster name.
 - nodes: per id: `host`, `port`, `client_port`; optionally `voter`, `priority`, `join` (waits to be
@@ -41,7 +41,6 @@ and `key`. The client library needs only that, `nodes` and `secrecy`.
 """
 
 import json
-import os
 from binascii import unhexlify
 
 from raft.consensus.state import ELECTION_MS, HEARTBEAT_MS
@@ -49,9 +48,7 @@ from raft.fsm.sessions import SESSION_S
 from raft.members import LEARNER, MAX_MEMBERS, VOTER, Members, record
 from raft.wire.seal import KEY_BYTES, keys_of
 
-FILE = "config.json"
-# raftctl writes this one, because many apps have a config.json of their own.
-DEPLOYED_FILE = "raft-node.json"
+FILE = "raft-node.json"  # Many apps have a config.json of their own.
 MAX_KEYS = 2  # while they are changed
 MAX_DEAD_S = 1000000  # a leader counts in ms, up to 2^30
 
@@ -66,19 +63,14 @@ def load(folder=""):
     By default it is the working directory, on a board `/`.
     What `checked` has made of it is there as "checked".
     """
-    name = DEPLOYED_FILE
     try:
-        os.stat(folder + name)
-    except OSError:
-        name = FILE
-    try:
-        with open(folder + name) as f:
+        with open(folder + FILE) as f:
             if f.read(1) != "\ufeff":  # what editors of Windows put in front
                 f.seek(0)
             config = json.load(f)
     except (OSError, ValueError) as e:
         raise ConfigError(
-            "%s can't be read (%r): save it as UTF-8, or deploy this node again" % (name, e)
+            "%s can't be read (%r): save it as UTF-8, or deploy this node again" % (FILE, e)
         )
     config["checked"] = checked(config)
     return config

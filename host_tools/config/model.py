@@ -271,7 +271,7 @@ class Cluster:
         return any(member.mac for member in self.everyone.values())
 
     def config(self, node: int, keys: Sequence[str]) -> dict[str, Any]:
-        """What that node's `config.json` holds wherever it runs (manual/configuration.md).
+        """What that node's `raft-node.json` holds wherever it runs (manual/configuration.md).
 
         keys: of the cluster (keys.py).
         """

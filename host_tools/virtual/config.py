@@ -2,7 +2,7 @@
 
 import json
 
-FILES = "raft-node.json", "config.json"  # as in firmware/raft/config.py
+FILE = "raft-node.json"  # as in firmware/raft/config.py
 
 home = ""  # with a slash behind it; by default the working directory, which an app may change
 
@@ -14,10 +14,8 @@ def path(name):
 
 def read():
     """Empty if there is none that can be read: firmware/main.py says what is wrong."""
-    for name in FILES:
-        try:
-            with open(path(name), "rb") as f:
-                return json.loads(f.read())
-        except (OSError, ValueError):
-            pass
-    return {}
+    try:
+        with open(path(FILE), "rb") as f:
+            return json.loads(f.read())
+    except (OSError, ValueError):
+        return {}

@@ -1,6 +1,6 @@
 """What stock MicroPython does on an ESP32 and a desk doesn't, each habit to be had by its name.
 
-A node on a desk has those that its config.json lists as `habits` of `desk`; that comes from
+A node on a desk has those that its raft-node.json lists as `habits` of `desk`; that comes from
 `[desk]` in cluster.toml, or from `raftctl demo --habit`. lwip.py describes those of a socket.
 The others are:
 

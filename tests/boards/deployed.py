@@ -66,7 +66,7 @@ def kind_of(described: Cluster, node: int) -> boards.Board:
 
 
 def config(described: Cluster, node: int) -> dict[str, Any]:
-    """What that node's config.json holds."""
+    """What that node's raft-node.json holds."""
     own = config_of(described, described.everyone[node], kind_of(described, node), SECRETS)
     return own | {"deployed": "0123abcd."}
 

@@ -63,7 +63,7 @@ class Board:
         """A node that is alone in its cluster, with these settings."""
         cluster = on_free_ports(self.folder / "cluster.toml", 1)
         config = {**cluster.config(1, KEYS), "state_kb": 1, **settings}
-        (self.folder / "config.json").write_text(json.dumps(config))
+        (self.folder / "raft-node.json").write_text(json.dumps(config))
         (self.folder / "raft.flash").write_bytes(b"\xff" * flash_kb * 1024)
 
     def add_apps(self) -> None:

@@ -75,7 +75,7 @@ class Life:
         self.folder.mkdir()
         config = {**cluster.config(node, KEYS), "desk": {"apps": str(PROGRAMS)}, "report_ms": 200}
         config |= {"app": {"name": "busy"}, **settings}
-        (self.folder / "config.json").write_text(json.dumps(config))
+        (self.folder / "raft-node.json").write_text(json.dumps(config))
         (self.folder / "raft.flash").write_bytes(b"\xff" * FLASH_KB * 1024)
         self.process = self._start({})
 

@@ -99,7 +99,7 @@ async def is_held(pin):
 def enter(reason, events, board, crashes=0):
     """Switch the radio off and say why; main.py then ends, and leaves the REPL.
 
-    board: the key `board` of config.json. crashes: in a row, if they are the reason. The watchdog
+    board: that key of raft-node.json. crashes: in a row, if they are the reason. The watchdog
     then resets the board after a pause, which doubles with each of them.
     """
     if crashes:

@@ -52,7 +52,7 @@ class Boards:
         folder = self.folder(node)
         folder.mkdir(exist_ok=True)
         config = {**self.cluster.config(node, KEYS), "state_kb": 1, "app": self._app}
-        (folder / "config.json").write_text(json.dumps(config))
+        (folder / "raft-node.json").write_text(json.dumps(config))
         if not (folder / "raft.flash").exists():
             (folder / "raft.flash").write_bytes(b"\xff" * 128 * 1024)
         command = [*INTERPRETER, str(launcher.RUN), str(folder), "0", *INTERPRETER]

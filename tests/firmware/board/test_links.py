@@ -36,7 +36,7 @@ class Pair:
         folder.mkdir()
         settings = {"state_kb": 1, "election_ms": ELECTION_MS, "report_ms": REPORT_MS}
         config = {**cluster.config(node, KEYS), **settings, "board": {"watchdog_ms": 8000}}
-        (folder / "config.json").write_text(json.dumps(config))
+        (folder / "raft-node.json").write_text(json.dumps(config))
         (folder / "raft.flash").write_bytes(b"\xff" * 128 * 1024)
         run = [str(launcher.RUN), str(folder), "0"]
         return Process([*self._interpreter, *run, *self._interpreter])

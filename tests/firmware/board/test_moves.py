@@ -51,7 +51,7 @@ class Boards:
         folder = self._folder / str(node)
         folder.mkdir()
         self.move(node, self.at[node])
-        (folder / "config.json").write_text(json.dumps(config))
+        (folder / "raft-node.json").write_text(json.dumps(config))
         (folder / "raft.flash").write_bytes(b"\xff" * 128 * 1024)
         run = [str(launcher.RUN), str(folder), "0"]
         self.nodes[node] = Process([*self._interpreter, *run, *self._interpreter])

@@ -169,7 +169,7 @@ def test_a_configuration_that_nobody_foresaw_ends_in_safe_mode(
 
 @each_interpreter
 def test_what_its_configuration_lacks_is_told_in_safe_mode(board: Board) -> None:
-    (board.folder / "config.json").write_text('{"id": 1}')
+    (board.folder / "raft-node.json").write_text('{"id": 1}')
 
     process = board.start()
 

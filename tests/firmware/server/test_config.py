@@ -1,4 +1,4 @@
-"""What config.json must say; portable."""
+"""What raft-node.json must say; portable."""
 
 from raft.config import ConfigError, checked
 from raft.wire.seal import Key

@@ -103,7 +103,7 @@ def test_a_name_that_nobody_answers_for_holds_nothing_up(tmp_path: Path, interpr
         for node in NODES[:2]:
             folder = tmp_path / str(node)
             folder.mkdir()
-            (folder / "config.json").write_text(json.dumps(told.desk_config(node, KEYS)))
+            (folder / "raft-node.json").write_text(json.dumps(told.desk_config(node, KEYS)))
             (folder / "raft.flash").write_bytes(b"\xff" * 1024 * told.flash_kb)
             run = [*command, str(faulty_process.RUN), str(folder), "0", *command]
             nodes.append(Process(run, environment={"RAFT_DESK_NAMES": str(names)}))

@@ -218,7 +218,7 @@ def test_a_boards_configuration_makes_its_flash_slow() -> None:
             (b'{"desk": {"habits": ["wrap", "flash"]}}', True),
         ):
             if config:
-                write("config.json", config)
+                write("raft-node.json", config)
 
             partition = board.esp32.Partition("raft")
 

@@ -28,7 +28,7 @@ def test_a_configuration_names_the_habits() -> None:
             (b'{"desk": {"habits": ["nvs", "flash"]}}', {"nvs", "flash"}),
             (b'{"desk"', set()),
         ):
-            write("config.json", config)
+            write("raft-node.json", config)
 
             assert habits.wanted() == names, config
 
