@@ -1,0 +1,66 @@
+"""`deploy` leaves boards before 0.8.0 as they are, and names the command that upgrades them."""
+
+import re
+
+import pytest
+
+from host_tools.client import Client
+from tests.stored.images import boards_of
+from tests.support.waiting import PATIENCE_S, until
+
+pytestmark = pytest.mark.slow
+
+
+def marks(desk):
+    return [{event.facts["deployed"] for event in board.events("start")} for board in desk.boards]
+
+
+def assert_refused(done):
+    assert done.returncode == 2, done.stdout + done.stderr
+    assert "older than 0.8.0" in done.stderr and "`raftctl deploy --at-once`" in done.stderr
+
+
+def await_leader(desk):
+    with Client(desk.file, PATIENCE_S) as client:
+        until(lambda: client.members().leader)
+
+
+def hide_from_network(desk):
+    """raftctl can't reach boards that have another key."""
+    secrets = desk.file.with_name("secrets.toml")
+    secrets.write_text(re.sub("[0-9a-f]{64}", "ab" * 32, secrets.read_text()))
+
+
+@pytest.mark.parametrize("release", ["0.1.0-546fdb9", "0.5.0", "0.7.0"])
+def test_running_boards_are_not_even_restarted(release, tmp_path):
+    with boards_of(release, tmp_path) as desk:
+        await_leader(desk)
+
+        assert_refused(desk.run("deploy"))
+        assert_refused(desk.run("deploy", "--at-once"))  # They aren't plugged in.
+        assert_refused(desk.run("deploy", "--force", *desk.ports))
+
+        assert [len(board.events("start")) for board in desk.boards] == [1] * len(desk.boards)
+
+
+@pytest.mark.parametrize("command", ["deploy", "up"])
+def test_a_board_without_a_status_is_recognized_by_its_checkpoint(command, tmp_path):
+    with boards_of("0.7.0", tmp_path) as desk:
+        (board,), before = desk.boards, marks(desk)
+        hide_from_network(desk)
+        firmware = ["--firmware", desk.firmware] if command == "up" else []
+
+        assert_refused(desk.run(command, *desk.ports, *firmware))
+
+        board.until(lambda: len(board.events("start")) > 1)
+        assert marks(desk) == before
+
+
+def test_a_board_of_0_8_0_without_a_status_is_deployed_to(tmp_path):
+    with boards_of("0.8.0", tmp_path) as desk:
+        before = marks(desk)
+        hide_from_network(desk)
+
+        done = desk.run("deploy", *desk.ports)
+
+        assert marks(desk) != before, done.stderr
