@@ -1,4 +1,4 @@
-"""Makes the image of this checkout's stored data, for a release. See README.md."""
+"""Makes the image of this checkout's stored data, for a release. See __init__.py."""
 
 import itertools
 import json

@@ -34,4 +34,4 @@ def test_every_format_of_the_manual_has_an_image_and_a_test():
 
 def test_every_release_has_an_image():
     assert set(IMAGES.iterdir()) == set(map(image_of, RELEASES))
-    assert RELEASES[-1] == VERSION, "freeze this release, as README.md says"
+    assert RELEASES[-1] == VERSION, "freeze this release, as __init__.py says"
