@@ -43,8 +43,13 @@ force_option = click.option(
     "--force",
     is_flag=True,
     help="Check the files even of nodes that seem up to date, and deploy an app that seems too "
-    "large, that fails its dry run, or that changes an output's lock or safe level. Accept the "
-    "problems that the boards have now.",
+    "large or fails its dry run. Accept the problems that the boards have now.",
+)
+change_outputs_option = click.option(
+    "--change-outputs",
+    is_flag=True,
+    help="Deploy an app that changes an output's lock or safe level. Switch the load's power off "
+    "first.",
 )
 at_once_option = click.option(
     "--at-once", is_flag=True, help="Restart all running nodes at the same time."
@@ -70,6 +75,7 @@ at_once_option = click.option(
 )
 @baud_option
 @force_option
+@change_outputs_option
 @prompts.options
 @at_once_option
 @json_option
@@ -81,6 +87,7 @@ def up(
     no_app: bool,
     baud: int,
     force: bool,
+    change_outputs: bool,
     yes: bool,
     backup: Path | None,
     at_once: bool,
@@ -103,8 +110,9 @@ def up(
     failed.
     """
     _roll_out(
-        nodes, cluster_file, names, firmwares, yes, backup, force, at_once, as_json, baud, no_app
-    )
+        nodes, cluster_file, names, firmwares, yes, backup, force, change_outputs, at_once, as_json,
+        baud, no_app,
+    )  # fmt: skip
 
 
 @click.command()
@@ -112,6 +120,7 @@ def up(
 @cluster_option
 @ports_option
 @force_option
+@change_outputs_option
 @click.option(
     "--check",
     "only_check",
@@ -126,6 +135,7 @@ def deploy(
     cluster_file: Path,
     names: tuple[str, ...],
     force: bool,
+    change_outputs: bool,
     only_check: bool,
     yes: bool,
     backup: Path | None,
@@ -152,7 +162,9 @@ def deploy(
     """
     if only_check:
         return check.report(cluster.load(cluster_file), as_json, force)
-    _roll_out(nodes, cluster_file, names, None, yes, backup, force, at_once, as_json)
+    _roll_out(
+        nodes, cluster_file, names, None, yes, backup, force, change_outputs, at_once, as_json
+    )
 
 
 def _roll_out(
@@ -163,6 +175,7 @@ def _roll_out(
     yes: bool,
     backup: Path | None,
     force: bool,
+    change_outputs: bool,
     at_once: bool,
     as_json: bool,
     baud: int = ports.FLASH_BAUD,
@@ -194,7 +207,9 @@ def _roll_out(
         check.refuse_unequal_machines(described)
         check.warn(described, is_flashing=firmwares is not None)
         with reporting(console, as_json) as report:
-            rollout = Rollout(described, secrets, firmwares, force, at_once, report, baud)
+            rollout = Rollout(
+                described, secrets, firmwares, force, at_once, report, baud, change_outputs
+            )
             jobs = rollout.run(nodes, found, flashed)
     failed = [job for job in jobs if job.problem]
     changed = [job for job in jobs if job.written and job.address and not job.problem]

@@ -8,7 +8,7 @@ from host_tools.toolchain.analysis.description import Output
 
 TWO_STEPS = (
     "first deploy an app that doesn't use the pin to all boards, and then this one; or switch the "
-    "load's power off, and pass --force"
+    "load's power off, and pass --change-outputs"
 )
 
 
@@ -69,7 +69,7 @@ def level_change(old: Output, outputs: frozenset[Output]) -> str:
     return (
         f"the safe level of pin {old.pin} changes from {old.safe} to {1 - old.safe}, so one of the "
         "two apps switches the load on wherever it runs without the lock: switch the load's power "
-        "off, check the wiring and the pull resistor, and pass --force"
+        "off, check the wiring and the pull resistor, and pass --change-outputs"
     )
 
 

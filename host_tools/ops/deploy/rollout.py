@@ -68,8 +68,9 @@ class Rollout:
     """secrets: with keys and Wi-Fi. firmwares: images of MicroPython to flash where they differ
     from the board's, beside those that were downloaded; None flashes nothing.
 
-    force: also deploy to boards that seem up to date, an app that seems too large, and an unsafe
-    change of outputs. at_once: restart all running nodes at the same time.
+    force: also deploy to boards that seem up to date, and an app that seems too large.
+    at_once: restart all running nodes at the same time. change_outputs: accept an unsafe change of
+    outputs.
     """
 
     def __init__(
@@ -81,12 +82,14 @@ class Rollout:
         at_once: bool,
         report: Report,
         baud: int = flashing.BAUD,
+        change_outputs: bool = False,
     ) -> None:
         self._baud = baud
         self._cluster = described
         self._secrets = secrets
         self._firmwares = firmwares
         self._force = force
+        self._may_change_outputs = change_outputs
         self._at_once = at_once
         self._report_as = report
         self._judge = Judge(described, force)
@@ -111,7 +114,7 @@ class Rollout:
         wanted = list(dict.fromkeys(nodes))
         outputs = output_survey.survey(self._cluster, wanted, asked)
         danger = next(output_changes.dangers(outputs), "")
-        if danger and not self._force:
+        if danger and not self._may_change_outputs:
             return [self._refused(node, asked, danger) for node in wanted]
         members = [node for node in wanted if node in self._cluster.nodes]
         try:
@@ -417,7 +420,7 @@ class Rollout:
             if not self._at_once and job.was_running:
                 self._judge.await_takeover(job, report)
                 self._stop_if_doubted()
-            if self._outputs(job) and not self._force:
+            if self._outputs(job) and not self._may_change_outputs:
                 self._check_levels(job, output_survey.recorded(repl))
             measure.measure(repl, facts, self._cluster, job.member, self._force)
             job.config = self._config(job.member)
@@ -478,7 +481,7 @@ class Rollout:
 
     def _check_remote_levels(self, job: Job, reached: ota.Reached, levels: list[int]) -> None:
         """levels: see `network.Guidance`. Raises DeployError."""
-        if self._force or not (outputs := self._outputs(job)):
+        if self._may_change_outputs or not (outputs := self._outputs(job)):
             return
         olds = output_survey.reported(self._cluster, job.member, reached)
         self._check_levels(job, [*(olds or ()), *output_survey.decoded(levels)])

@@ -61,7 +61,7 @@ def test_a_board_that_is_left_out_counts_and_the_last_one_may_follow():
 
 
 @pytest.mark.parametrize("source", ["status", "record", "held lock"])
-def test_a_renamed_lock_stops_the_rollout_unless_forced(tmp_path, monkeypatch, source):
+def test_a_renamed_lock_stops_even_a_forced_rollout(tmp_path, monkeypatch, source):
     (tmp_path / "apps").mkdir()
     (tmp_path / "apps" / "pump.py").write_text("node.output(26, 'pump-lock')\n")
     status = {"deployed": "old"} | ({"outputs": [PUMP]} if source == "status" else {})
@@ -78,11 +78,11 @@ def test_a_renamed_lock_stops_the_rollout_unless_forced(tmp_path, monkeypatch, s
         described = Cluster(fake.file, "home", nodes, app={"name": "pump"})
         secrets = Secrets(KEYS, Wifi("home", ""))
 
-        jobs = Rollout(described, secrets, None, False, True, print).run(nodes, [])
+        jobs = Rollout(described, secrets, None, True, True, print).run(nodes, [])
 
         assert ['from "pump" to "pump-lock"' in job.problem for job in jobs] == [True, True]
         assert not started
-        Rollout(described, secrets, None, True, False, print).run(nodes, [])
+        Rollout(described, secrets, None, False, False, print, change_outputs=True).run(nodes, [])
         assert started
 
 
@@ -103,11 +103,13 @@ def test_a_board_without_its_app_is_checked_by_its_recorded_levels(tmp_path, mar
     described = Cluster(tmp_path / "cluster.toml", "home", nodes, app={"name": "pump"})
     reached = ota.Reached(Status({"deployed": "now", "left_out": "app"}), described, ())
 
-    def check(force):
-        rollout = Rollout(described, Secrets(KEYS, None), None, force, False, print)
+    def check(is_allowed):
+        rollout = Rollout(
+            described, Secrets(KEYS, None), None, True, False, print, change_outputs=is_allowed
+        )
         rollout._check_remote_levels(rollout._job(1, {}), reached, levels)
 
     if words:
         with pytest.raises(DeployError, match=words):
-            check(force=False)
-    check(force=bool(words))
+            check(False)
+    check(bool(words))
