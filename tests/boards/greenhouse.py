@@ -68,12 +68,14 @@ class Greenhouse:
         text = self.described.to_toml() + "\n[app]\n" + "".join(own)
         self.described.path.write_text(text, encoding="utf-8")
 
-    def deploy(self, secrets: Secrets = SECRETS, force: bool = False) -> list[Job]:
+    def deploy(self, secrets: Secrets = SECRETS, force: bool = False, **options) -> list[Job]:
         """As `raftctl deploy` does where no board is plugged in."""
         jobs: list[Job] = []
 
         def roll_out() -> None:
-            rollout = Rollout(self.described, secrets, None, force, False, lambda *step: None)
+            rollout = Rollout(
+                self.described, secrets, None, force, False, lambda *step: None, **options
+            )
             jobs.extend(rollout.run(self.described.nodes, []))
 
         self.do(roll_out)

@@ -51,8 +51,13 @@ change_outputs_option = click.option(
     help="Deploy an app that changes an output's lock or safe level. Switch the load's power off "
     "first.",
 )
+cut_runs_option = click.option(
+    "--cut-runs",
+    is_flag=True,
+    help="After two minutes of waiting, restart a board even during a run that can't be resumed.",
+)
 at_once_option = click.option(
-    "--at-once", is_flag=True, help="Restart all running nodes at the same time."
+    "--at-once", is_flag=True, help="Restart all running nodes at the same time, even during a run."
 )
 
 
@@ -76,6 +81,7 @@ at_once_option = click.option(
 @baud_option
 @force_option
 @change_outputs_option
+@cut_runs_option
 @prompts.options
 @at_once_option
 @json_option
@@ -88,6 +94,7 @@ def up(
     baud: int,
     force: bool,
     change_outputs: bool,
+    cut_runs: bool,
     yes: bool,
     backup: Path | None,
     at_once: bool,
@@ -110,8 +117,8 @@ def up(
     failed.
     """
     _roll_out(
-        nodes, cluster_file, names, firmwares, yes, backup, force, change_outputs, at_once, as_json,
-        baud, no_app,
+        nodes, cluster_file, names, firmwares, yes, backup, force, change_outputs, cut_runs,
+        at_once, as_json, baud, no_app,
     )  # fmt: skip
 
 
@@ -121,6 +128,7 @@ def up(
 @ports_option
 @force_option
 @change_outputs_option
+@cut_runs_option
 @click.option(
     "--check",
     "only_check",
@@ -136,6 +144,7 @@ def deploy(
     names: tuple[str, ...],
     force: bool,
     change_outputs: bool,
+    cut_runs: bool,
     only_check: bool,
     yes: bool,
     backup: Path | None,
@@ -163,8 +172,9 @@ def deploy(
     if only_check:
         return check.report(cluster.load(cluster_file), as_json, force)
     _roll_out(
-        nodes, cluster_file, names, None, yes, backup, force, change_outputs, at_once, as_json
-    )
+        nodes, cluster_file, names, None, yes, backup, force, change_outputs, cut_runs, at_once,
+        as_json,
+    )  # fmt: skip
 
 
 def _roll_out(
@@ -176,6 +186,7 @@ def _roll_out(
     backup: Path | None,
     force: bool,
     change_outputs: bool,
+    cut_runs: bool,
     at_once: bool,
     as_json: bool,
     baud: int = ports.FLASH_BAUD,
@@ -208,8 +219,9 @@ def _roll_out(
         check.warn(described, is_flashing=firmwares is not None)
         with reporting(console, as_json) as report:
             rollout = Rollout(
-                described, secrets, firmwares, force, at_once, report, baud, change_outputs
-            )
+                described, secrets, firmwares, force, at_once, report, baud,
+                change_outputs=change_outputs, cut_runs=cut_runs,
+            )  # fmt: skip
             jobs = rollout.run(nodes, found, flashed)
     failed = [job for job in jobs if job.problem]
     changed = [job for job in jobs if job.written and job.address and not job.problem]

@@ -25,7 +25,7 @@ class NotUp(Exception):
 
 
 class NotTried(NotUp):
-    """It was left as it is, for the program has failed elsewhere."""
+    """It was left as it is, as after the program has failed elsewhere."""
 
 
 @dataclass

@@ -70,7 +70,7 @@ class Rollout:
 
     force: also deploy to boards that seem up to date, and an app that seems too large.
     at_once: restart all running nodes at the same time. change_outputs: accept an unsafe change of
-    outputs.
+    outputs. cut_runs: restart a board during a long run that can't be resumed.
     """
 
     def __init__(
@@ -83,6 +83,7 @@ class Rollout:
         report: Report,
         baud: int = flashing.BAUD,
         change_outputs: bool = False,
+        cut_runs: bool = False,
     ) -> None:
         self._baud = baud
         self._cluster = described
@@ -90,6 +91,7 @@ class Rollout:
         self._firmwares = firmwares
         self._force = force
         self._may_change_outputs = change_outputs
+        self._may_cut_runs = cut_runs
         self._at_once = at_once
         self._report_as = report
         self._judge = Judge(described, force)
@@ -395,9 +397,10 @@ class Rollout:
             raise NotTried(f"it was left as it is: {what} on {culprit.member.title}")
 
     def _await_gap(self, job: Job, report: flashing.Report) -> bool:
-        if not job.was_running or job.member.id in self._interrupted:
+        has_given_up = job.member.id in self._interrupted
+        if not job.was_running or has_given_up and self._may_cut_runs:
             return False
-        gap = runs.await_gap(self._cluster, job.member.id, report)
+        gap = runs.await_gap(self._cluster, job.member.id, report, self._may_cut_runs, has_given_up)
         job.notes += tuple(note for note in gap.notes if note not in job.notes)
         if gap.notes:
             self._interrupted.add(job.member.id)

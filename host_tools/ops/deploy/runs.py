@@ -11,10 +11,13 @@ from host_tools.client.status import NO_STATUS
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.ops import quorum
+from host_tools.ops.deploy.job import NotTried
 from host_tools.ops.ota import Updater
 from host_tools.raftlib import decision
 
-MAX_RUN_S = 120.0  # a longer run is interrupted, since the deployment may be meant to correct it
+MAX_RUN_S = (
+    120.0  # The wait for a longer run ends, since the deployment may be meant to correct it.
+)
 MAX_WAIT_S = 900.0  # for runs that follow each other without a gap
 SOON_S = 10  # a run that is due so soon could start before the board has stopped
 POLL_S = 0.5
@@ -28,11 +31,24 @@ class Gap:
     notes: tuple[str, ...] = ()
 
 
-def await_gap(described: Cluster, board: int, report: Callable[[str, None], None]) -> Gap:
-    """It doesn't wait if the board or the cluster is silent.
+def await_gap(
+    described: Cluster,
+    board: int,
+    report: Callable[[str, None], None],
+    may_cut: bool = False,
+    has_given_up: bool = False,
+) -> Gap:
+    """Raises NotTried for a long run that can't be resumed, unless `may_cut` is set.
 
-    report: is called before each pause.
+    It doesn't wait if the board or the cluster is silent. report: is called before each pause.
+    has_given_up: an earlier wait has found no gap, so only runs that the restart would cut count.
     """
+
+    def held() -> list[Job]:
+        return [
+            job for job in _held_by(board, asks, client) if not has_given_up or _is_fragile(job)
+        ]
+
     place = described.around(board) if board in described.clients else described
     gap = Gap()
     with (
@@ -41,10 +57,15 @@ def await_gap(described: Cluster, board: int, report: Callable[[str, None], None
         Client(described.path, quorum.ASK_S) as client,
     ):
         began = changed_at = asks.now()
-        jobs = _held_by(board, asks, client)
+        jobs = held()
         ended_before = {(job.name, job.runs) for job in jobs if job.result != RUNNING}
         while any(_is_in_the_way(job, ended_before) for job in jobs):
             if asks.now() >= min(changed_at + MAX_RUN_S, began + MAX_WAIT_S):
+                if not may_cut and (job := next(filter(_is_fragile, jobs), None)):
+                    raise NotTried(
+                        f"it was left as it is: run {job.runs} of {job.name} is still going on, "
+                        "and can't be resumed. Deploy again after its end, or pass --cut-runs"
+                    )
                 gap.notes = tuple(
                     f"run {number} of {name} didn't end in time, so the restart has interrupted "
                     f"it: `raftctl jobs {name}` shows whether it was resumed"
@@ -54,10 +75,15 @@ def await_gap(described: Cluster, board: int, report: Callable[[str, None], None
             gap.has_waited = True
             report("waiting for a scheduled run to end", None)
             asks.pause(POLL_S)
-            before, jobs = jobs, _held_by(board, asks, client)
+            before, jobs = jobs, held()
             if _running(jobs) - _running(before):
                 changed_at = asks.now()
     return gap
+
+
+def _is_fragile(job: Job) -> bool:
+    """Whether a restart would cut its run: only one that can be resumed books its progress."""
+    return job.result == RUNNING and not job.done_s
 
 
 def _running(jobs: list[Job]) -> set[tuple[str, int]]:

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -37,9 +38,15 @@ node.run()
 
 @pytest.fixture
 def house(tmp_path: Path) -> Iterator[Greenhouse]:
-    (tmp_path / "apps").mkdir()
-    (tmp_path / "apps" / "pump.py").write_text(PUMP)
-    made = Greenhouse(tmp_path, 3, {}, app="pump")
+    with pumping(tmp_path, PUMP) as made:
+        yield made
+
+
+@contextmanager
+def pumping(folder, program):
+    (folder / "apps").mkdir()
+    (folder / "apps" / "pump.py").write_text(program)
+    made = Greenhouse(folder, 3, {}, app="pump")
     try:
         while not any(job.runs for job in jobs_of(made)):
             pass
@@ -160,13 +167,25 @@ def test_an_update_that_is_refused_restarts_no_board(house, monkeypatch):
     assert [status["uptime_ms"] > taken_ms for status in house.statuses().values()] == [True] * 3
 
 
-def test_a_run_that_has_to_be_interrupted_is_named(house, monkeypatch):
+@pytest.mark.parametrize(
+    ("resume", "cut_runs", "is_updated", "result"),
+    [(False, False, False, "running"), (False, True, True, "cut"), (True, False, True, "running")],
+)
+def test_a_long_run_is_cut_only_on_request(
+    tmp_path, monkeypatch, resume, cut_runs, is_updated, result
+):
     monkeypatch.setattr(runs, "MAX_RUN_S", 2)
-    holder, gaps = jobs_of(house)[0].holder, []
+    program = PUMP.replace("every_s=30", f"every_s=7200, resume={resume}").replace("22", "3600")
+    with pumping(tmp_path, program) as house:
+        holder = jobs_of(house)[0].holder
+        house.change(session_s=1000)
 
-    house.do(lambda: gaps.append(runs.await_gap(house.described, holder, lambda *_: None)))
+        jobs = {job.member.id: job for job in house.deploy(cut_runs=cut_runs)}
 
-    assert [note[:14] for note in gaps[0].notes] == ["run 1 of water"]
+        own, (water,) = jobs.pop(holder), jobs_of(house)
+        assert (water.runs, water.result) == (1, result)
+        assert bool(own.written) == is_updated and all(job.written for job in jobs.values())
+        assert "run 1 of water" in (own.notes[0] if is_updated else own.problem)
 
 
 def test_ctrl_c_while_a_board_restarts_gives_it_its_app_back(house, monkeypatch):

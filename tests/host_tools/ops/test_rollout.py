@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from host_tools.cli.commands import up
 from host_tools.client.membership import Known, Membership
 from host_tools.client.status import parsed
 from host_tools.config.cluster import Cluster, Member, load
@@ -24,7 +25,8 @@ from host_tools.raftlib import messages
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.memory.plan import Plan
 from host_tools.toolchain.symbols import Symbols
-from tests.support.clusters import KEYS
+from tests.host_tools.cli.running import run
+from tests.support.clusters import KEYS, write
 from tests.support.fake import Reply, Request, fake_cluster, members_answer, silent
 from tests.support.waiting import PATIENCE_S
 
@@ -98,7 +100,7 @@ def roll_out(tmp_path, monkeypatch, unlinked):
         monkeypatch.setattr(quorum, "members", lambda path: boards.told)
         monkeypatch.setattr(quorum, "hand_over", boards.hand_over)
         monkeypatch.setattr(quorum, "applying", boards.applying)
-        monkeypatch.setattr(runs, "await_gap", lambda described, board, report: runs.Gap())
+        monkeypatch.setattr(runs, "await_gap", lambda *arguments: runs.Gap())
         monkeypatch.setattr(judge, "RUN_S", 0)
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
         monkeypatch.setattr(
@@ -539,3 +541,17 @@ def test_a_member_is_no_stranger_because_the_cluster_did_not_answer_before(roll_
 
     assert boards.configs[3]["nodes"]["3"]["join"]
     assert [job.is_stranger for job in jobs] == [False] * 3
+
+
+@pytest.mark.parametrize("flag", ["--force", "--change-outputs", "--cut-runs"])
+def test_each_flag_of_deploy_waives_only_its_own_check(tmp_path, monkeypatch, unlinked, flag):
+    members = {1: Member(1, "auto", 7100, 7200, mac(1), "esp32_generic")}
+    described, made = Cluster(tmp_path / "cluster.toml", "home", members), []
+    write(described, wifi=Wifi("home", ""))
+    monkeypatch.setattr(up, "_find", lambda *arguments, **options: [])
+    monkeypatch.setattr(Rollout, "run", lambda self, *arguments: made.append(self) or [])
+
+    assert run(described.path, "deploy", flag).exit_code == 0
+
+    waived = made[0]._force, made[0]._may_change_outputs, made[0]._may_cut_runs
+    assert waived == (flag == "--force", flag == "--change-outputs", flag == "--cut-runs")
