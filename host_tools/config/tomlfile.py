@@ -13,6 +13,7 @@ from typing import Any, NoReturn
 ESCAPED = re.compile("[\b\t\n\f\r\x1b]")
 LONG_KEY = re.compile(r"""^[ \t\[]*+(?:[\w"' \t-]++\.){200}""", re.M)
 USE_SINGLE = "between double quotes a backslash changes what follows: use single quotes, 'so'"
+VALUES = ': text needs straight quotes, "so", and true and false are in lower case'
 ROOT = "the file"
 NOT_TEXT = (
     "{}: line {}: this is not UTF-8, perhaps an old code page: save the file as UTF-8 in your "
@@ -124,7 +125,8 @@ def parse(path: Path, text: str, error: type[FileError]) -> Table:
     except RecursionError:
         raise too_deep from None
     except ValueError as e:  # a TOMLDecodeError, or a number of thousands of digits
-        raise error(f"{path} is not valid TOML: {e}") from e
+        hint = VALUES if "Invalid value" in str(e) else ""
+        raise error(f"{path} is not valid TOML: {e}{hint}") from e
     if _is_deeper(values, MAX_DEPTH):
         raise too_deep
     return Table(path, ROOT, values, error)

@@ -70,7 +70,7 @@ class Slips:
         match node:
             case ast.Name(name):
                 return self._of_name(name, node.lineno)
-            case ast.Attribute(owner, name) if name in INSIDE and self._is_internal(owner, name):
+            case ast.Attribute(_, name) if name in INSIDE and self._is_internal(node):
                 return Slip(f"`{ast.unparse(node)}` is internal to the node", True)
             case ast.Attribute(owner, name, ast.Load()) if not objects.has_run(node):
                 return self._of_attribute(owner, name)
@@ -98,9 +98,10 @@ class Slips:
                     return Slip(text)
         return None
 
-    def _is_internal(self, owner: ast.expr, name: str) -> bool:
+    def _is_internal(self, node: ast.Attribute) -> bool:
         """The linker renames the members of the node's inner objects, so a board lacks them."""
-        return is_of_firmware(self._objects.at(owner)) and name not in self._code.stored
+        is_own = node.attr in self._code.stored and not is_of_firmware(self._objects.at(node))
+        return is_of_firmware(self._objects.at(node.value)) and not is_own
 
     def _is_decorator(self, node: ast.expr) -> bool:
         function = getattr(node, "func", node)

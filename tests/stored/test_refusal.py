@@ -56,6 +56,21 @@ def test_a_board_without_a_status_is_recognized_by_its_checkpoint(command, tmp_p
         assert marks(desk) == before
 
 
+def test_boards_with_the_same_mark_are_as_old_as_the_one_that_was_stopped(tmp_path):
+    with boards_of("0.5.0", tmp_path) as desk:
+        await_leader(desk)
+        before = marks(desk)
+        hide_from_network(desk)
+
+        one_by_one = desk.run("deploy", *desk.ports)
+        alone = desk.run("deploy", "1", "--at-once", *desk.ports)
+
+        assert_refused(one_by_one)
+        assert_refused(alone)
+        assert "nodes 1, 2 and 3" in one_by_one.stderr and "nodes 2 and 3" in alone.stderr
+        assert marks(desk) == before
+
+
 def test_a_board_of_0_8_0_without_a_status_is_deployed_to(tmp_path):
     with boards_of("0.8.0", tmp_path) as desk:
         before = marks(desk)

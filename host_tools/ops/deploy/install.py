@@ -2,7 +2,7 @@
 
 import hashlib
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from host_tools.config import boards
@@ -14,10 +14,10 @@ from host_tools.device.flashing import Report
 from host_tools.device.loader import PRESS_S
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
-from host_tools.ops.deploy import old_boards, plan
+from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.cable import LOOSEN
 from host_tools.ops.deploy.job import Job, NotUp
-from host_tools.ops.deploy.outcome import ProgramError, VersionInDoubt
+from host_tools.ops.deploy.outcome import ProgramError
 from host_tools.terminal import notify
 from host_tools.toolchain.apps import libraries
 from host_tools.toolchain.apps.imports import Importer
@@ -85,11 +85,14 @@ LOOK_S = 0.3
 BOOT_S = 30.0  # the first start after flashing makes a file system
 
 
-def install(job: Job, force: bool, baud: int, report: Report) -> None:
+def install(
+    job: Job, force: bool, baud: int, report: Report, check: Callable[[Repl], None]
+) -> None:
     """Let the job's board have its image, or any MicroPython that can keep a raft log.
 
     The board is left as it is if the app couldn't run afterwards; with `force` its size doesn't
-    count. Raises NotUp, ProgramError, FlashError, PortError, ReplError.
+    count. check: gets the stopped board, and may raise NotUp.
+    Raises NotUp, ProgramError, FlashError, PortError, ReplError.
     """
     assert job.asked
     board = boards.load(job.member.board, project=job.project)
@@ -105,9 +108,11 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
         with Repl(job.port, reset=detect.Resetter()) as repl:
             _check_mac(repl, job)
             is_complete = has_all(repl, board, job.image, job.releases)
-            if job.may_be_old and job.asked.node and old_boards.has_old_checkpoint(repl):
+            try:
+                check(repl)
+            except NotUp:
                 repl.restart()
-                raise VersionInDoubt(old_boards.refusal([job.member.id]))
+                raise
             if job.releases and not is_complete and repl.value(BOOT_USES_BLUETOOTH):
                 repl.restart()
                 raise NotUp(

@@ -43,7 +43,6 @@ class Job:
     address: str = ""
     micropython: str = ""
     is_stranger: bool = False  # the cluster doesn't know it: it waits to be added
-    may_be_old: bool = False  # Its version has to be checked once it is stopped (old_boards.py).
 
     # Its plan (survey.py). It changes only if the heap, measured by cable, isn't as expected.
     config: Mapping[str, Any] = field(default_factory=dict, repr=False)

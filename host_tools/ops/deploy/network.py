@@ -16,7 +16,7 @@ from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
 from host_tools.device.log_parser import Item
-from host_tools.ops.deploy import old_boards, plan, runs
+from host_tools.ops.deploy import plan, runs
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError, VersionInDoubt
 from host_tools.ops.deploy.transfer import Transfer, room_for
 from host_tools.ops.ota import ANSWER_S, BrokenOff, Reached, UpdateError, Updater
@@ -164,8 +164,6 @@ def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool
     force: accept an app that seems too large.
     """
     node = config["id"]
-    if not reached.is_busy:
-        _check_version(node, reached.status)
     if not (reached.deployed or reached.is_busy):
         raise DeployError(
             f"node {node} has a firmware that can't be replaced over the network yet: plug its "
@@ -204,13 +202,7 @@ def without_app(reached: Reached, node: int) -> Reached:
         raise DeployError(busy.explained([node], f"it may need a cable ({e})")) from e
     if not status:
         raise DeployError(busy.explained([node], "it needs a cable"))
-    _check_version(node, status)
     return replace(reached, status=status, is_busy=False)
-
-
-def _check_version(node: int, status: Status) -> None:
-    if old_boards.is_old(status):
-        raise VersionInDoubt(old_boards.refusal([node]))
 
 
 def _check_facts(node: int, facts: Mapping[str, Any], files: Mapping[str, bytes]) -> None:

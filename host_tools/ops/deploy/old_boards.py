@@ -7,6 +7,7 @@ from collections.abc import Collection
 
 from host_tools import text
 from host_tools.client.status import Status
+from host_tools.config.cluster import Cluster
 from host_tools.device.repl import Repl
 from host_tools.raftlib import CLIENT
 
@@ -36,11 +37,13 @@ def has_old_checkpoint(repl: Repl) -> bool:
     return bool(repl.value(CHECKPOINT_BYTES) == OLD_CHECKPOINT_BYTES)
 
 
-def refusal(boards: Collection[int]) -> str:
+def refusal(described: Cluster, old: Collection[int]) -> str:
+    computers = [id for id, member in described.everyone.items() if id in old and not member.mac]
+    stop = f"stop `raftctl node` for {text.nodes(computers)}, " if computers else ""
     return (
-        f"the firmware of {text.nodes(boards)} is older than {OLDEST}, and can't run beside this "
-        "version. Plug all old boards in, or switch off those that must wait, and run `raftctl "
-        "deploy --at-once`, which keeps their data (`raftctl manual upgrades`)"
+        f"the firmware of {text.nodes(sorted(old))} is older than {OLDEST}, and can't run beside "
+        f"this version: {stop}plug in all of the cluster's boards, and run `raftctl deploy "
+        "--at-once`, which keeps their data. With too few cables, see `raftctl manual upgrades`"
     )
 
 

@@ -97,6 +97,9 @@ class Rollout:
         self._judge = Judge(described, force)
         self._interrupted: set[int] = set()  # the boards whose runs have taken too long to await
         self._flashed: dict[int, Job] = {}
+        self._asked: Sequence[Asked] = ()  # the members' boards on USB
+        self._known: set[int] = set()  # the nodes whose status has told their version
+        self._replaced: set[int] = set()  # those that are deployed to by cable, all at once
         self._refusal = ""  # why no board may get this version
         self._unrecorded: list[Job] = []  # Their boards were on trial, and may still roll back.
 
@@ -110,6 +113,7 @@ class Rollout:
         """
         self._flashed = {job.member.id: job for job in flashed}
         asked = {board.mac: board for board in found if isinstance(board, Asked)}
+        self._asked = [asked[m.mac] for m in self._cluster.nodes.values() if m.mac in asked]
         for member in self._cluster.everyone.values():
             if member.mac in asked:
                 self._note_address(member, asked[member.mac].address)
@@ -121,6 +125,8 @@ class Rollout:
         members = [node for node in wanted if node in self._cluster.nodes]
         try:
             jobs = self._run_nodes(members, asked) if members else []
+            if not members:
+                self._check_versions([], capacity.replies(self._cluster, self._cluster.nodes)[0])
             jobs += self._run_clients([i for i in wanted if i not in members], asked)
             self._judge.finish(partial(self._report_as, ""))
             self._roll_back_trials()
@@ -150,8 +156,7 @@ class Rollout:
         jobs = self._find_nodes(nodes, asked, members)
         self._each(jobs, self._survey)
         statuses, short = self._replies(jobs, asked, members)
-        if not self._admit_versions(jobs, statuses):
-            return jobs
+        self._check_versions(jobs, statuses)
         self._plan_busy(jobs, statuses, short)
         foreign = _mark_foreign(jobs, statuses)
         if members or short:
@@ -192,8 +197,6 @@ class Rollout:
 
     def _run_clients(self, clients: list[int], asked: Mapping[str, Asked]) -> list[Job]:
         """The cluster needs none of them, so they restart together."""
-        if self._refusal:
-            return [self._refused(client, asked, self._refusal) for client in clients]
         jobs = [self._job(client, asked) for client in clients]
 
         def bring_up(job: Job) -> None:
@@ -298,18 +301,26 @@ class Rollout:
             nodes = {i for i, member in self._cluster.nodes.items() if member.mac not in idle}
         return capacity.replies(self._cluster, nodes) if nodes else ({}, {})
 
-    def _admit_versions(self, jobs: list[Job], statuses: Statuses) -> bool:
-        """False if an old node would run beside new ones. No board is deployed to then."""
+    def _check_versions(self, jobs: list[Job], statuses: Statuses) -> None:
+        """Refuse the deployment if a status shows an old node that would run beside new ones."""
         known = {**statuses, **{job.member.id: job.reached.status for job in jobs if job.reached}}
-        old = {node for node, status in known.items() if old_boards.is_old(status)}
+        self._known = set(known)
         if self._at_once:
-            old -= {job.member.id for job in jobs if job.asked and not job.problem}
-        self._refusal = old_boards.refusal(sorted(old)) if old else ""
-        for job in jobs:
-            job.may_be_old = not (self._at_once or job.member.id in known)
-            if old and not job.is_done:
-                job.problem, job.was_tried = f"it was left as it is: {self._refusal}", False
-        return not old
+            self._replaced = {job.member.id for job in jobs if job.asked and not job.problem}
+        self._refuse_old({node for node, status in known.items() if old_boards.is_old(status)})
+
+    def _check_stopped(self, job: Job, repl: Repl) -> None:
+        """The same for a board whose status was out of reach. Raises NotTried, ReplError."""
+        if job.member.id in self._known or not (job.asked and job.asked.node):
+            return
+        if old_boards.has_old_checkpoint(repl):
+            alike = [board for board in self._asked if board.deployed == job.asked.deployed]
+            self._refuse_old({job.member.id, *(b.node for b in alike if b.node and b.takes_part)})
+            self._stop_if_doubted()
+
+    def _refuse_old(self, nodes: set[int]) -> None:
+        if left := nodes - self._replaced:
+            self._refusal = old_boards.refusal(self._cluster, left)
 
     def _plan_busy(self, jobs: list[Job], statuses: Statuses, short: Statuses) -> None:
         """A busy board is planned by what this folder knows of it, and surveyed in its turn."""
@@ -374,7 +385,14 @@ class Rollout:
 
     def _check_update(self, job: Job) -> None:
         if job.reached:
+            self._check_reached(job.member.id, job.reached)
             network.check(job.reached, job.config, self._cluster.folder, self._force)
+
+    def _check_reached(self, node: int, reached: ota.Reached) -> None:
+        """For a client board, and a node that was busy at first. Raises NotTried."""
+        if not reached.is_busy and old_boards.is_old(reached.status):
+            self._refuse_old({node})
+            self._stop_if_doubted()
 
     def _await_turn(
         self, job: Job, majority: order.Majority | None, report: flashing.Report
@@ -392,6 +410,8 @@ class Rollout:
             majority.release(job.member.id, report)
 
     def _stop_if_doubted(self) -> None:
+        if self._refusal:
+            raise NotTried(f"it was left as it is: {self._refusal}")
         if (culprit := self._judge.culprit) and not self._at_once:
             what = "the app fails" if culprit.is_app_blamed else "the update didn't succeed"
             raise NotTried(f"it was left as it is: {what} on {culprit.member.title}")
@@ -412,14 +432,14 @@ class Rollout:
             return
         install.take_over(job, is_flashing=self._firmwares is not None)
         if self._firmwares is not None:
-            install.install(job, self._force, self._baud, self._reporter(job))
+            check = partial(self._check_stopped, job)
+            install.install(job, self._force, self._baud, self._reporter(job), check)
 
     def _deploy(self, job: Job, is_led: bool, majority: order.Majority | None = None) -> None:
         report, folder = self._reporter(job), self._cluster.path.parent
 
         def refit(repl: Repl, facts: detect.Facts) -> Mapping[str, Any]:
-            if job.may_be_old and facts.node and old_boards.has_old_checkpoint(repl):
-                raise VersionInDoubt(old_boards.refusal([job.member.id]))
+            self._check_stopped(job, repl)
             if not self._at_once and job.was_running:
                 self._judge.await_takeover(job, report)
                 self._stop_if_doubted()
@@ -432,6 +452,7 @@ class Rollout:
         if job.reached and job.reached.is_busy:
             report("restarting without its app", None)
             job.reached, planned = network.without_app(job.reached, job.member.id), job.config
+            self._check_reached(job.member.id, job.reached)
             survey(job, self._cluster, self._secrets, None, force=True)
             # Only the whole status has the capacity, which the node keeps.
             has_grown = job.config.get("room_kb", 0) > planned.get("room_kb", 0)

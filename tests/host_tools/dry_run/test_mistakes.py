@@ -45,6 +45,7 @@ MISTAKES = {
     daily("run.sleep(5)  # here"): "without `await`",
     daily("relay.on  # here"): "without `()`",
     daily("print(node.core.term)  # here"): "`node.core` is internal",
+    daily("print(node.store.term)  # here", "def own(): pass\nown.store = {}"): "is internal",
     daily("if run.number == 99: print(node.store.last)  # here"): "`node.store` is internal",
     daily("time.sleep(60)  # here"): "blocking sleep",
     daily("if air.value > 30: time.sleep(2 * 30)  # here", AIR): "blocking sleep",

@@ -17,7 +17,7 @@ from host_tools.config.target import Target
 from host_tools.device.detect import AT_REPL, Asked
 from host_tools.device.flashing import Report
 from host_tools.ops import capacity, ota, quorum
-from host_tools.ops.deploy import cable, judge, order, plan, runs
+from host_tools.ops.deploy import cable, judge, old_boards, order, plan, runs
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.rollout import Rollout
@@ -251,6 +251,14 @@ def test_an_old_node_that_runs_without_a_cable_stops_a_deployment_at_once(roll_o
     jobs = roll_out(boards, nodes=3, at_once=True)
 
     assert not boards.restarted and "node 3 is older than 0.8.0" in jobs[0].problem
+
+
+def test_the_refusal_says_to_stop_an_old_node_on_a_computer(tmp_path):
+    members = {1: Member(1, "auto", 7100, 7200, mac(1)), 3: Member(3, "pi.local", 7100, 7200)}
+    described = Cluster(tmp_path / "cluster.toml", "home", members)
+
+    assert "stop `raftctl node` for node 3" in old_boards.refusal(described, {1, 3})
+    assert "raftctl node" not in old_boards.refusal(described, {1})
 
 
 @pytest.mark.parametrize(
