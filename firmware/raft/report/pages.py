@@ -30,7 +30,7 @@ ORDER = (
     " blocked blocked_ms gc_ms gc repaired state_version long_values active silent hosts ",
     " sensors uses locks ended source ",
 )
-# These grow with the app, so a page may end in the middle of one.
+# These grow with the app, so a later page may end in the middle of one.
 DIVISIBLE = (
     " unshown readings failing troubles settings outputs jobs active sensors uses locks ended "
     "uncompared "
@@ -52,7 +52,7 @@ def packed(parts: list, room: memoryview, request: bytes, end: int = 0) -> memor
     if more:
         end = _append(room, end, {"more": more})
         for _, name in _fields_from(more):
-            if not cursor and name == "silent":  # raftctl reads it even if a later page is lost.
+            if not cursor and name == "silent":  # raftctl requires it.
                 end = _append(room, end, {name: {}})
     room[0], room[end] = 123, 125  # the braces
     return room[: end + 1]
@@ -80,8 +80,8 @@ def _fill(parts: list, room: memoryview, end: int, cursor: int) -> tuple:
         for value in [part[name] for part in parts if name in part][-1:]:
             if value and " %s " % name in DIVISIBLE:
                 after, index = _append_items(room, end, name, value, max(0, cursor - at))
-                if index < len(value):
-                    return after, at + index
+                if index < len(value):  # raftctl uses the first page even if a later one is lost.
+                    return (after, at + index) if cursor else (end, at)
             else:
                 after = _append(room, end, {name: value})
                 if after > len(room):

@@ -47,7 +47,7 @@ def test_pages_lose_nothing_and_the_first_has_only_whole_fields():
         whole = with_jobs(count, '"é' * (count % 31))
         first = through_a_reply(whole)
 
-        assert "silent" in first and "hosts" in first
+        assert "silent" in first
         assert first.get("jobs", whole["jobs"]) == whole["jobs"]
         assert completed(first, whole) == whole
 
