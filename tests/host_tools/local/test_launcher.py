@@ -251,7 +251,7 @@ def test_with_wifi_it_joins_the_network(
     wifi = {"ssid": "home", "password": "secret"}
     config = {**cluster.desk_config(1, KEYS), "state_kb": 1, "wifi": wifi}
     text = "\ufeff" + json.dumps(config)  # as saved by an editor of Windows
-    (tmp_path / "config.json").write_text(text, encoding="utf-8")
+    (tmp_path / "raft-node.json").write_text(text, encoding="utf-8")
     (tmp_path / "raft.flash").write_bytes(b"\xff" * 128 * 1024)
     command = launcher.interpreter_command(interpreter)
 
