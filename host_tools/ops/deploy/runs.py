@@ -40,14 +40,16 @@ def await_gap(
 ) -> Gap:
     """Raises NotTried for a long run that can't be resumed, unless `may_cut` is set.
 
-    It doesn't wait if the board or the cluster is silent. report: is called before each pause.
+    It doesn't wait if the board is silent from the start. report: is called before each pause.
     has_given_up: an earlier wait has found no gap, so only runs that the restart would cut count.
     """
 
-    def held() -> list[Job]:
-        return [
-            job for job in _held_by(board, asks, client) if not has_given_up or _is_fragile(job)
-        ]
+    def held(known: list[Job]) -> list[Job]:
+        """Silence doesn't show that a run has ended, so what is known stands then."""
+        with suppress(ClusterError):
+            if (jobs := _held_by(board, asks, client)) is not None:
+                return [job for job in jobs if not has_given_up or _is_fragile(job)]
+        return known
 
     place = described.around(board) if board in described.clients else described
     gap = Gap()
@@ -57,7 +59,7 @@ def await_gap(
         Client(described.path, quorum.ASK_S) as client,
     ):
         began = changed_at = asks.now()
-        jobs = held()
+        jobs = held([])
         ended_before = {(job.name, job.runs) for job in jobs if job.result != RUNNING}
         while any(_is_in_the_way(job, ended_before) for job in jobs):
             if asks.now() >= min(changed_at + MAX_RUN_S, began + MAX_WAIT_S):
@@ -66,16 +68,12 @@ def await_gap(
                         f"it was left as it is: run {job.runs} of {job.name} is still going on, "
                         "and can't be resumed. Deploy again after its end, or pass --cut-runs"
                     )
-                gap.notes = tuple(
-                    f"run {number} of {name} didn't end in time, so the restart has interrupted "
-                    f"it: `raftctl jobs {name}` shows whether it was resumed"
-                    for name, number in sorted(_running(jobs))
-                )
+                gap.notes = tuple(_note(job) for job in jobs if job.result == RUNNING)
                 break
             gap.has_waited = True
             report("waiting for a scheduled run to end", None)
             asks.pause(POLL_S)
-            before, jobs = jobs, held()
+            before, jobs = jobs, held(jobs)
             if _running(jobs) - _running(before):
                 changed_at = asks.now()
     return gap
@@ -86,12 +84,22 @@ def _is_fragile(job: Job) -> bool:
     return job.result == RUNNING and not job.done_s
 
 
+def _note(job: Job) -> str:
+    start = f"run {job.runs} of {job.name} didn't end in time, so the restart has"
+    if _is_fragile(job):
+        return f"{start} cut it"
+    return f"{start} interrupted it: `raftctl jobs {job.name}` shows whether it was resumed"
+
+
 def _running(jobs: list[Job]) -> set[tuple[str, int]]:
     return {(job.name, job.runs) for job in jobs if job.result == RUNNING}
 
 
-def _held_by(board: int, asks: Updater, client: Client) -> list[Job]:
+def _held_by(board: int, asks: Updater, client: Client) -> list[Job] | None:
+    """None if the board is silent. Raises ClusterError."""
     statuses = asks.statuses([board])
+    if board not in statuses and board not in asks.busy_nodes:
+        return None
     if board in asks.busy_nodes or statuses.get(board, NO_STATUS).lacks_pages:
         # Only the store shows what it runs.
         held = [job for job in client.jobs() if job.holder == board and job.is_schedule]

@@ -12,6 +12,7 @@ from host_tools.client import Client, NotCommitted
 from host_tools.client.status import NO_STATUS
 from host_tools.ops import board_plan
 from host_tools.ops.deploy import network, runs
+from host_tools.ops.deploy.job import NotTried
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import UpdateError, Updater
 from host_tools.raftlib import board_requests
@@ -186,6 +187,20 @@ def test_a_long_run_is_cut_only_on_request(
         assert (water.runs, water.result) == (1, result)
         assert bool(own.written) == is_updated and all(job.written for job in jobs.values())
         assert "run 1 of water" in (own.notes[0] if is_updated else own.problem)
+
+
+def test_a_board_that_falls_silent_has_not_ended_its_run(house, monkeypatch):
+    monkeypatch.setattr(runs, "MAX_RUN_S", 5)
+    holder = jobs_of(house)[0].holder
+
+    def silence(*step):
+        monkeypatch.setattr(Updater, "statuses", lambda asks, nodes: {})
+
+    def wait():
+        with pytest.raises(NotTried, match="run 1 of water"):
+            runs.await_gap(house.described, holder, silence)
+
+    house.do(wait)
 
 
 def test_ctrl_c_while_a_board_restarts_gives_it_its_app_back(house, monkeypatch):
