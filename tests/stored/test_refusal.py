@@ -71,6 +71,17 @@ def test_boards_with_the_same_mark_are_as_old_as_the_one_that_was_stopped(tmp_pa
         assert marks(desk) == before
 
 
+def test_an_old_board_that_was_another_node_is_to_be_erased(tmp_path):
+    with boards_of("0.7.0", tmp_path) as desk:
+        hide_from_network(desk)
+        text = desk.file.read_text().replace("\nid = 1\n", "\nid = 4\n")
+        desk.file.write_text(text.replace("founders = [1]", "founders = []"))
+
+        done = desk.run("deploy", *desk.ports)
+
+        assert done.returncode == 2 and "erase" in done.stderr and "older" not in done.stderr
+
+
 def test_a_board_of_0_8_0_without_a_status_is_deployed_to(tmp_path):
     with boards_of("0.8.0", tmp_path) as desk:
         before = marks(desk)

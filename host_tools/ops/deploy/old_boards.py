@@ -37,13 +37,19 @@ def has_old_checkpoint(repl: Repl) -> bool:
     return bool(repl.value(CHECKPOINT_BYTES) == OLD_CHECKPOINT_BYTES)
 
 
-def refusal(described: Cluster, old: Collection[int]) -> str:
+def refusal(described: Cluster, old: Collection[int], has_new_nodes: bool) -> str:
+    """has_new_nodes: the rest of the cluster is recent enough, and needn't restart."""
     computers = [id for id, member in described.everyone.items() if id in old and not member.mac]
-    stop = f"stop `raftctl node` for {text.nodes(computers)}, " if computers else ""
+    boards = sorted({*old} - {*computers})
+    steps = [f"stop `raftctl node` for {text.nodes(computers)}"] if computers else []
+    if not has_new_nodes:
+        steps += ["plug in all of the cluster's boards", "run `raftctl deploy --at-once`"]
+    elif boards:
+        ids = " ".join(map(str, boards))
+        steps += [f"plug in {text.nodes(boards)}", f"run `raftctl deploy {ids} --at-once`"]
     return (
         f"the firmware of {text.nodes(sorted(old))} is older than {OLDEST}, and can't run beside "
-        f"this version: {stop}plug in all of the cluster's boards, and run `raftctl deploy "
-        "--at-once`, which keeps their data. With too few cables, see `raftctl manual upgrades`"
+        f"this version: {', then '.join(steps)}. The data is kept (`raftctl manual upgrades`)"
     )
 
 

@@ -97,7 +97,8 @@ class Rollout:
         self._judge = Judge(described, force)
         self._interrupted: set[int] = set()  # the boards whose runs have taken too long to await
         self._flashed: dict[int, Job] = {}
-        self._asked: Sequence[Asked] = ()  # the members' boards on USB
+        self._asked: dict[int, Asked] = {}  # the nodes' boards on USB
+        self._has_new_nodes = False  # whether a status has shown a version that isn't too old
         self._known: set[int] = set()  # the nodes whose status has told their version
         self._replaced: set[int] = set()  # those that are deployed to by cable, all at once
         self._refusal = ""  # why no board may get this version
@@ -113,7 +114,7 @@ class Rollout:
         """
         self._flashed = {job.member.id: job for job in flashed}
         asked = {board.mac: board for board in found if isinstance(board, Asked)}
-        self._asked = [asked[m.mac] for m in self._cluster.nodes.values() if m.mac in asked]
+        self._asked = {i: asked[m.mac] for i, m in self._cluster.nodes.items() if m.mac in asked}
         for member in self._cluster.everyone.values():
             if member.mac in asked:
                 self._note_address(member, asked[member.mac].address)
@@ -307,20 +308,25 @@ class Rollout:
         self._known = set(known)
         if self._at_once:
             self._replaced = {job.member.id for job in jobs if job.asked and not job.problem}
-        self._refuse_old({node for node, status in known.items() if old_boards.is_old(status)})
+        old = {node for node, status in known.items() if old_boards.is_old(status)}
+        self._has_new_nodes = len(old) < len(known)
+        self._refuse_old(old)
 
     def _check_stopped(self, job: Job, repl: Repl) -> None:
         """The same for a board whose status was out of reach. Raises NotTried, ReplError."""
-        if job.member.id in self._known or not (job.asked and job.asked.node):
+        node = job.member.id
+        # Another node's former board is no part of this cluster, and its start will say so.
+        if node in self._known or not (job.asked and job.asked.node == node):
             return
         if old_boards.has_old_checkpoint(repl):
-            alike = [board for board in self._asked if board.deployed == job.asked.deployed]
-            self._refuse_old({job.member.id, *(b.node for b in alike if b.node and b.takes_part)})
+            mark = job.asked.deployed
+            alike = {i for i, one in self._asked.items() if one.takes_part and one.deployed == mark}
+            self._refuse_old({node, *alike})
             self._stop_if_doubted()
 
     def _refuse_old(self, nodes: set[int]) -> None:
         if left := nodes - self._replaced:
-            self._refusal = old_boards.refusal(self._cluster, left)
+            self._refusal = old_boards.refusal(self._cluster, left, self._has_new_nodes)
 
     def _plan_busy(self, jobs: list[Job], statuses: Statuses, short: Statuses) -> None:
         """A busy board is planned by what this folder knows of it, and surveyed in its turn."""

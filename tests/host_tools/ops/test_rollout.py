@@ -239,7 +239,7 @@ def test_old_boards_are_deployed_to_only_all_at_once(roll_out, version, is_old, 
     if is_old and not at_once:
         assert not boards.restarted and problems(jobs) == [1, 2, 3]
         assert all("node 2 is older than 0.8.0" in job.problem for job in jobs)
-        assert "`raftctl deploy --at-once`" in jobs[0].problem
+        assert "`raftctl deploy 2 --at-once`" in jobs[0].problem
     else:
         assert len(boards.restarted) == 3 and not problems(jobs)
 
@@ -257,8 +257,8 @@ def test_the_refusal_says_to_stop_an_old_node_on_a_computer(tmp_path):
     members = {1: Member(1, "auto", 7100, 7200, mac(1)), 3: Member(3, "pi.local", 7100, 7200)}
     described = Cluster(tmp_path / "cluster.toml", "home", members)
 
-    assert "stop `raftctl node` for node 3" in old_boards.refusal(described, {1, 3})
-    assert "raftctl node" not in old_boards.refusal(described, {1})
+    assert "stop `raftctl node` for node 3" in old_boards.refusal(described, {1, 3}, False)
+    assert "raftctl node" not in old_boards.refusal(described, {1}, False)
 
 
 @pytest.mark.parametrize(
