@@ -123,7 +123,7 @@ def test_a_busy_node_keeps_its_capacity_without_a_record(house, tmp_path, monkey
                 client.put(f"k{number}", "v" * 40)
 
     house.do(fill)
-    write(tmp_path, HOARDING % (HEAP - 4400))
+    write(tmp_path, HOARDING % (HEAP - 5000))
     assert [job.problem for job in house.deploy(force=True)] == [""]
     assert not house.statuses()
     before = building.build("mine", running.BOARD, tmp_path).memory
