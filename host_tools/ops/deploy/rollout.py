@@ -320,7 +320,7 @@ class Rollout:
             return
         if old_boards.has_old_checkpoint(repl):
             mark = job.asked.deployed
-            alike = {i for i, one in self._asked.items() if one.takes_part and one.deployed == mark}
+            alike = {i for i, one in self._asked.items() if one.is_running and one.deployed == mark}
             self._refuse_old({node, *alike})
             self._stop_if_doubted()
 
