@@ -15,7 +15,7 @@ from board.stages import open_client, open_node
 from board.supervision.crash import restart
 from board.supervision.tasks import Tasks
 from board.supervision.watched import watch_own_tasks
-from raft.interpreter import APP_CREATES_TASKS, IS_CLIENT, on_stopped_clock
+from raft.interpreter import APP_CREATES_TASKS, APP_HAS_SETTINGS, IS_CLIENT, on_stopped_clock
 from raft.loader import BEFORE_OPEN, PREPARATION_CODE, end_stage, free_code
 from raft.report.events import Events
 from raft.wire.board_requests import FAILURE, LINES, TYPE_AT
@@ -180,6 +180,9 @@ def prepared(board, folder, settings, events, tasks):
         watch_own_tasks(board, tasks)
     end_stage(BEFORE_OPEN)
     from raft.program import Node
+
+    if APP_HAS_SETTINGS:  # Loaded before the app, for the reason that `boot.load_node` gives.
+        from raft.settings.form import row_of  # noqa: F401
 
     Node.deployed_on = board
     gc.collect()

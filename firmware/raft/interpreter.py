@@ -40,6 +40,7 @@ MAY_KEEP_LOCKS = True  # the app takes locks outside the runs of its schedules
 MAY_ADD_MACHINE = True  # the app has a state machine of its own
 MAY_USE_CLOCK = True  # the app uses the time of day
 APP_CREATES_TASKS = True  # the app calls asyncio to start tasks
+APP_HAS_SETTINGS = False  # it is known to call `Node.setting`
 
 on_stopped_clock: list = []  # a board's functions that reset it; the last one is called
 forgotten = [0]  # counts unloaded modules; add `len(sys.modules)` to count all imports

@@ -192,6 +192,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     known |= {"GROWN_BYTES": board.heap_bytes} if board.heap_bytes != USUAL_HEAP_BYTES else {}
     known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_CLOCK": used.has_clock or bool(CLOCK & set(used.attributes))}
+    known |= {"APP_HAS_SETTINGS": "setting" in used.parts}
     known |= {"MAY_DECLARE": bool({"setting", "declared"} & set(used.attributes))}
     known |= {"MAY_READ_SENSORS": "reading" in used.parts}
     known |= {"MAY_KEEP_LOCKS": bool({"exclusive", "lock"} & set(used.parts))}
