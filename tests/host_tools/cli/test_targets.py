@@ -104,7 +104,7 @@ def test_up_takes_the_nodes_whose_ports_are_named(
     rolled: list[list[int]] = []
 
     class Rollout:
-        def __init__(self, *rest: object) -> None:
+        def __init__(self, *rest: object, **options) -> None:
             pass
 
         def run(self, nodes: list[int], found: object, flashed: object) -> list[object]:
