@@ -42,9 +42,7 @@ def test_a_job_waits_quietly_for_the_first_leader(tmp_path):
         assert not [line for board in boards for line in board.lines if "lock_failed" in line]
 
 
-@pytest.mark.slow_variants
-@pytest.mark.parametrize(("late_s", "result"), [(1, "stored"), (20, "node 3 has not announced")])
-def test_a_sensors_first_write_waits_for_the_last_node(tmp_path, late_s, result):
+def test_a_sensors_first_write_needs_only_a_majority(tmp_path):
     client = projects.CLIENT + 'app = "sensor"\n'
     projects.make(tmp_path, "", more=client, apps__sensor=projects.HEAD + SENSOR)
     with Project(tmp_path) as project:
@@ -53,12 +51,8 @@ def test_a_sensors_first_write_waits_for_the_last_node(tmp_path, late_s, result)
         sensor.cut_power()
         project.set("ready", True)
         sensor.restore_power()
-        project.run(late_s)
-        last.restore_power()
 
-        (line,) = project.wait_for(lambda: projects.printed(sensor.lines))
-
-        assert result in line
+        assert project.wait_for(lambda: projects.printed(sensor.lines)) == ["stored"]
 
 
 @pytest.mark.slow_variants
