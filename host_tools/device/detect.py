@@ -185,6 +185,12 @@ class Silent:
     problem: str
 
 
+class Run(NamedTuple):
+    job: str
+    number: int
+    is_resumable: bool
+
+
 class Heard(NamedTuple):
     """What ports have replied to Enter."""
 
@@ -278,6 +284,15 @@ def listen(names: Sequence[str]) -> Heard:
             else:
                 (result.boards if BOARD_OUTPUT.search(heard) else result.unknown).append(name)
     return result
+
+
+def runs_on(name: str) -> list[Run] | None:
+    """The runs that are going on at that port's node; None if it doesn't say. Raises PortError."""
+    answer, _ = _greet(name, silence_s=ANSWER_S)
+    if not answer or "runs" not in answer.facts:
+        return None
+    found = re.findall(r"([^/]+)/(\d+)/([01])", answer.facts["runs"])
+    return [Run(job, int(number), resumes == "1") for job, number, resumes in found]
 
 
 def _running(name: str, answer: Event) -> Asked:

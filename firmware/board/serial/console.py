@@ -7,7 +7,7 @@ here.
 - `board`: `chip`, `mac`, `interpreter`, `deployed`; free `heap`, and the `room` left for keys and
   values; `role` (`joining` until it has a network or a leader), `term`, `leader`; `gone_back`, a
   version that was rolled back; `ip`, `pm` (power saving, 0 is off), `rssi`, and the last Wi-Fi
-  failure's `reason`; `failing`, the tasks that keep failing.
+  failure's `reason`; `failing`, the tasks that keep failing; `runs`, the scheduled ones here.
 - `link` per peer, then `links`, within 2 s: of 20 probes, 50 ms apart: `lost`, and the `min`,
   `median` and `max` round trip in ms.
 """

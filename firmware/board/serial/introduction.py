@@ -29,6 +29,9 @@ def introduce(node, events, deployed, wifi, counts):
             facts["failing"] = ",".join(task_fields(node).get("failing", ()))
         if "gone_back" in node.about:
             facts["gone_back"] = node.about["gone_back"]
+        jobs = getattr(node, "known_jobs", None)  # a node without an app has none
+        if jobs:
+            facts["runs"] = _runs(jobs)
     if not node or wifi and not (wifi.has_joined or node.core.leader):
         facts["role"] = "joining"
     events(
@@ -41,6 +44,12 @@ def introduce(node, events, deployed, wifi, counts):
         room=room,
         **facts,
     )
+
+
+def _runs(jobs: dict) -> str:
+    """Those that are going on, each as NAME/NUMBER/1 if it can be resumed, or with 0."""
+    runs = [(job.key.decode(), job.run) for job in jobs.values() if job.run]
+    return "/".join(["%s/%d/%d" % (name, run.number, run.IS_RESUMABLE) for name, run in runs])
 
 
 def memory(node):

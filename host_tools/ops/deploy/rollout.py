@@ -426,7 +426,10 @@ class Rollout:
         has_given_up = job.member.id in self._interrupted
         if not job.was_running or has_given_up and self._may_cut_runs:
             return False
-        gap = runs.await_gap(self._cluster, job.member.id, report, self._may_cut_runs, has_given_up)
+        port = job.asked.port if job.asked else ""
+        gap = runs.await_gap(
+            self._cluster, job.member.id, report, self._may_cut_runs, has_given_up, port
+        )
         job.notes += tuple(note for note in gap.notes if note not in job.notes)
         if gap.notes:
             self._interrupted.add(job.member.id)

@@ -10,6 +10,8 @@ from host_tools.client.schedules import RUNNING, Job
 from host_tools.client.status import NO_STATUS
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
+from host_tools.device import detect
+from host_tools.device.ports import PortError
 from host_tools.ops import quorum
 from host_tools.ops.deploy.job import NotTried
 from host_tools.ops.ota import Updater
@@ -37,19 +39,25 @@ def await_gap(
     report: Callable[[str, None], None],
     may_cut: bool = False,
     has_given_up: bool = False,
+    port: str = "",
 ) -> Gap:
     """Raises NotTried for a long run that can't be resumed, unless `may_cut` is set.
 
     It doesn't wait if the board is silent from the start. report: is called before each pause.
     has_given_up: an earlier wait has found no gap, so only runs that the restart would cut count.
+    port: where the board is asked if the network gives no reply.
     """
 
     def held(known: list[Job]) -> list[Job]:
         """Silence doesn't show that a run has ended, so what is known stands then."""
+        jobs = None
         with suppress(ClusterError):
-            if (jobs := _held_by(board, asks, client)) is not None:
-                return [job for job in jobs if not has_given_up or _is_fragile(job)]
-        return known
+            jobs = _held_by(board, asks, client)
+        if jobs is None and port:
+            jobs = _told_by_cable(board, port)
+        if jobs is None:
+            return known
+        return [job for job in jobs if not has_given_up or _is_fragile(job)]
 
     place = described.around(board) if board in described.clients else described
     gap = Gap()
@@ -107,6 +115,20 @@ def _held_by(board: int, asks: Updater, client: Client) -> list[Job] | None:
     held = [job for job in schedules.jobs(statuses, {}) if job.holder and job.is_schedule]
     keys = [schedules.key_of(job.name) for job in held]
     return schedules.jobs(statuses, {key: client.get(key) or b"" for key in keys})
+
+
+def _told_by_cable(board: int, port: str) -> list[Job] | None:
+    """Only the schedules that are running. None if the board doesn't say."""
+    try:
+        runs = detect.runs_on(port)
+    except PortError:
+        return None
+    if runs is None:
+        return None
+    return [
+        Job(job, True, (board,), board, "", number, RUNNING, done_s=int(is_resumable))
+        for job, number, is_resumable in runs
+    ]
 
 
 def _earliest_run_s(job: Job, client: Client) -> int | None:
