@@ -17,7 +17,7 @@ from host_tools.dry_run.values import Values
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.instrument import CAUGHT, LINE
 from host_tools.simulation.loop import Halt
-from host_tools.testing.findings import APP_FOLDER, UNAWAITED
+from host_tools.testing.findings import APP_FOLDER, FLOAT, UNAWAITED
 from host_tools.testing.journal import printable
 from host_tools.testing.probe import Probe
 from host_tools.testing.sources import Sources
@@ -211,7 +211,9 @@ class Findings:
 
     def report_line(self, type: str, place: tuple[str, int], message: str) -> None:
         where = Place(place[0].removeprefix(APP_FOLDER), place[1])
-        if type != UNAWAITED:
+        if type == FLOAT:
+            self.add_mistake(where, message)
+        elif type != UNAWAITED:
             if self._around.reliance < Reliance.SILENCE and where.path in self._code.own:
                 if not any(isinstance(one, ast.Try) for one in self._code.around(where)):
                     self.add_mistake(where, message)
@@ -226,8 +228,8 @@ class Findings:
         if task._log_traceback and task._exception:  # Nothing has awaited it.
             self.add_error(task._exception)
 
-    def warn(self, subject: str, text: str) -> None:
-        """`_note_caught` has replaced the probe's only warning."""
+    def warn_of_line(self, place: tuple[str, int], text: str) -> None:
+        self.add(Place(place[0].removeprefix(APP_FOLDER), place[1]), text, False)
 
     def print_error(self, board: object, error: BaseException, verb: str) -> None:
         """An exception that the app prints is one that it has handled."""

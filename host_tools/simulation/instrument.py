@@ -9,6 +9,9 @@ LINE = "__line__"  # (place): before each statement
 RESULT = "__result__"  # (value, place) -> value: around each call that isn't awaited
 CAUGHT = "__caught__"  # (place): first in each handler that catches all and doesn't raise
 VALUE = "__value__"  # (value, (file, number)) -> value: around each of the `operands`
+NUMBER = "__number__"  # (value, place) -> value: with each result of ARITHMETIC
+
+ARITHMETIC = ast.Add, ast.Sub, ast.Mult, ast.Div
 
 
 def add_turns(tree: ast.Module) -> None:
@@ -71,11 +74,17 @@ class _Probes(ast.NodeTransformer):
             probed = node
             if isinstance(node, ast.Call) and node not in self._awaited:
                 probed = _call(RESULT, node, node, self._place(node.lineno))
+            elif isinstance(node, ast.BinOp) and isinstance(node.op, ARITHMETIC):
+                probed = _call(NUMBER, node, node, self._place(node.lineno))
             if node in self._numbers:
                 probed = _call(VALUE, node, probed, self._place(self._numbers[node]))
             return probed
         if isinstance(node, ast.stmt) and _counts(node):
-            return [_statement(LINE, node, self._place(node.lineno)), node]
+            probes = [_statement(LINE, node, self._place(node.lineno)), node]
+            if isinstance(node, ast.AugAssign) and isinstance(node.target, ast.Name):
+                result = ast.Name(node.target.id, ast.Load())
+                probes.append(_statement(NUMBER, node, result, self._place(node.lineno)))
+            return probes
         if isinstance(node, ast.ExceptHandler) and _swallows_all(node):
             node.body.insert(0, _statement(CAUGHT, node, self._place(node.lineno)))
         return node

@@ -11,7 +11,7 @@ from host_tools.testing.journal import SHOWN_CHARACTERS, clock, printable
 
 TRACEBACK, RESET, OVERLAP, IDLE = "traceback", "reset", "overlap", "idle"
 UNAWAITED, CPYTHON, STUCK, ENDED, HANG = "unawaited", "cpython", "stuck", "ended", "hang"
-DOUBLED, LOST, SETTING = "doubled", "lost", "setting"
+DOUBLED, LOST, SETTING, FLOAT = "doubled", "lost", "setting", "float"
 APP_FOLDER = "/apps/"  # on a simulated board
 SHOWN_FRAMES = 8
 

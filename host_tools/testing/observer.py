@@ -18,7 +18,7 @@ from host_tools.testing.findings import LOST, OVERLAP, RESET, STUCK, TRACEBACK, 
 from host_tools.testing.journal import SHOWN_CHARACTERS, Entry, Journal, printable
 from host_tools.testing.probe import Probe
 from host_tools.testing.runs import Function, Runs
-from host_tools.testing.sources import Place, Sources
+from host_tools.testing.sources import Place, Sources, shown
 from host_tools.text import listed
 
 MAX_FINDINGS = 100
@@ -108,6 +108,9 @@ class Observer:
         places = [(*place, "")]
         where, lines = findings.stack(places, self.app_of(places))
         self.report(Finding(type, where, message, self._simulation.now, (), lines))
+
+    def warn_of_line(self, place: Place, text: str) -> None:
+        self.warn(shown(place), f"{shown(place)}: {text}")
 
     def warn(self, subject: str, text: str) -> None:
         if len(self.warnings) < MAX_FINDINGS:

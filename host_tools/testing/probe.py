@@ -10,9 +10,10 @@ from typing import Any, Protocol
 
 from host_tools.simulation import Board
 from host_tools.simulation.boot import Boot
-from host_tools.simulation.instrument import CAUGHT, LINE, RESULT, TURN
-from host_tools.testing.findings import CPYTHON, UNAWAITED
-from host_tools.testing.sources import Place, Sources, shown
+from host_tools.simulation.instrument import CAUGHT, LINE, NUMBER, RESULT, TURN
+from host_tools.testing import floats
+from host_tools.testing.findings import CPYTHON, FLOAT, UNAWAITED
+from host_tools.testing.sources import Place, Sources
 from host_tools.virtual.hardware.circuit import NotImitated
 
 SETTLE_S = 0.1  # within which a coroutine normally starts, and a failed task's waiter wakes
@@ -26,7 +27,7 @@ class Watcher(Protocol):
     sources: Sources
 
     def report_line(self, type: str, place: Place, message: str) -> None: ...
-    def warn(self, subject: str, text: str) -> None: ...
+    def warn_of_line(self, place: Place, text: str) -> None: ...
     def check_task(self, board: Board, task: asyncio.Task[Any]) -> None: ...
     def print_error(self, board: Board, error: BaseException, verb: str) -> None: ...
 
@@ -46,6 +47,7 @@ class Probe:
         importer.has_probes = True
         importer.builtins |= {
             LINE: self._line, RESULT: self._result, CAUGHT: self._caught, TURN: self._turn,
+            NUMBER: self._number,
         }  # fmt: skip
         importer.module("sys").print_exception = self._print_exception
         boot.loop.on_task_error = self._on_task_error
@@ -77,18 +79,27 @@ class Probe:
             if use := self._sources.cpython_only.get(place):
                 self._observer.report_line(CPYTHON, (place[0], use.number), use.advice)
 
+    def _number(self, value: object, place: Place) -> object:
+        if type(value) is float and value > floats.JULIAN_2000:
+            if rounding := floats.rounding_of(value, self._boot.chip.real_time()):
+                if rounding.is_harmful:
+                    self._observer.report_line(FLOAT, place, rounding.text)
+                else:
+                    self._observer.warn_of_line(place, rounding.text)
+        return value
+
     # Exceptions
 
     def _caught(self, place: Place) -> None:
         self._boot.check()  # a power cut can't be caught
         error = sys.exception()
         if isinstance(error, asyncio.CancelledError):
-            text = "catches its task's cancellation: write `except Exception`"
+            text = "this handler catches its task's cancellation: write `except Exception`"
         elif isinstance(error, MISTAKES):
-            text = f"hides {type(error).__name__}: {error}"
+            text = f"this handler hides {type(error).__name__}: {error}"
         else:
             return
-        self._observer.warn(shown(place), f"{shown(place)} {text}")
+        self._observer.warn_of_line(place, text)
 
     def _print_exception(self, error: BaseException, file: Any = None) -> None:
         """An exception that the app prints is one that it has handled."""

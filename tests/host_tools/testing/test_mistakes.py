@@ -60,6 +60,7 @@ def types(summary):
         ("later = state.get('a')\nawait asyncio.sleep(1)\nawait later", ""),
         ("asyncio.create_task(typo()).cancel()", ""),
         ("print('7'.zfill(2))", "cpython"),
+        ("print(2461041.5 + 0.3)", "float"),
         ("if node.id == 9:\n    print('7'.zfill(2))", ""),
     ],
 )
