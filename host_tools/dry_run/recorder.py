@@ -14,6 +14,7 @@ from host_tools.dry_run import stock
 from host_tools.dry_run.app_code import AppCode, Place, callers, definition_of, path_of
 from host_tools.dry_run.findings import Findings
 from host_tools.dry_run.loads import Loads
+from host_tools.dry_run.misuses import Misuses
 from host_tools.dry_run.names import is_hardware
 from host_tools.dry_run.surroundings import Surroundings
 from host_tools.dry_run.values import is_of_firmware
@@ -45,6 +46,7 @@ class Recorder:
         self.runs: dict[str, object] = {}  # by the name that a scheduled function has for its run
         self._boot, self._code, self._nodes = boot, code, nodes
         self._around, self._findings, self._loads = around, findings, loads
+        self._misuses = Misuses(boot, findings)
         self._calls: list[Call] = []
         self._certain = 0
         self._is_whole = self._has_started = False
@@ -101,6 +103,7 @@ class Recorder:
         """What the app gets in place of that result."""
         if method == "output":
             self._loads.watch_output(result)
+            self._misuses.watch_output(result)
         elif method == "reading" and "report" not in vars(result):
             result.report = partial(self._report, result.report, place)
         elif method in LASTING:

@@ -1,0 +1,82 @@
+"""Finds the calls of `machine` that raise nothing, and yet put a load at risk."""
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Any
+
+from host_tools.dry_run.app_code import Place, callers, is_library
+from host_tools.dry_run.findings import Findings
+from host_tools.simulation.boot import Boot
+from host_tools.toolchain.analysis.conflicts import OUTPUTS_TIMER
+
+UNGUARDED = (
+    "this switches pin {pin} on behind its guard, so it may stay on beside another board's: use "
+    "only what node.output() returns"
+)
+TIMER = "timer {timer} switches the guarded outputs off: use timer 0"
+SLEEP = (
+    "nothing can switch pin {pin} off during `lightsleep`, while another board takes over: wait "
+    "with `await asyncio.sleep()`"
+)
+ADC = "pin {pin} is in ADC block 2, which reads 0 or fails beside Wi-Fi: {advice}"
+
+
+class Misuses:
+    def __init__(self, boot: Boot, findings: Findings) -> None:
+        self._chip, self._pins, self._findings = boot.chip, boot.board.pins, findings
+        self._outputs: dict[int, tuple[Any, int | None]] = {}  # by pin, with its safe level
+        self._timer = min(OUTPUTS_TIMER, max(boot.chip.spec.timers))
+        self._timer_user: Place | None = None
+        self._told: set[str] = set()
+        machine = boot.importer.module("machine")
+        machine.Timer.init = _observed(machine.Timer.init, self._note_timer)
+        machine.ADC.read_uv = _observed(machine.ADC.read_uv, self._note_conversion)
+        machine.lightsleep = _observed(machine.lightsleep, self._note_sleep)
+        self._pins.on_drive = _observed(self._pins.on_drive, self._note_level)
+
+    def watch_output(self, output: Any) -> None:
+        self._outputs[output.number] = output, self._pins[output.number]
+        self._check_timer()
+
+    def _note_level(self, pin: int, level: int | None) -> None:
+        output, safe_level = self._outputs.get(pin, (None, None))
+        if output and level not in (safe_level, None) and not output.is_active:
+            self._refuse(_caller(), UNGUARDED.format(pin=pin))
+
+    def _note_timer(self, timer: Any, **settings: object) -> None:
+        if timer._key == self._timer:
+            self._timer_user = self._timer_user or _caller()
+            self._check_timer()
+
+    def _check_timer(self) -> None:
+        if self._outputs:
+            self._refuse(self._timer_user, TIMER.format(timer=self._timer))
+
+    def _note_sleep(self, *arguments: object) -> None:
+        for pin, (output, _) in self._outputs.items():
+            if output.is_active:
+                self._refuse(_caller(), SLEEP.format(pin=pin))
+
+    def _note_conversion(self, adc: Any) -> None:
+        spec = self._chip.spec
+        if self._chip.radio.is_active and spec.wifi_holds_adc2 and adc._pin in spec.adc2:
+            self._refuse(_caller(), ADC.format(pin=adc._pin, advice=spec.advice("ADC")))
+
+    def _refuse(self, place: Place | None, text: str) -> None:
+        if place and text not in self._told:
+            self._told.add(text)
+            self._findings.add_mistake(place, text)
+
+
+def _caller() -> Place | None:
+    """The app's innermost line that has led here, outside its libraries if there is one."""
+    return min(callers(), key=lambda place: is_library(place.path), default=None)
+
+
+def _observed(function: Any, observe: Callable[..., None]) -> Callable[..., Any]:
+    @wraps(function)
+    def call(*arguments: Any, **named: Any) -> Any:
+        observe(*arguments, **named)
+        return function(*arguments, **named)
+
+    return call
