@@ -56,7 +56,7 @@ class Jobs:
         for id, member in config.everyone.items():
             if app := config.running_app(member):
                 declared = building.declared(app, id, self._project._folder)
-                for text in measuring.warnings(declared):
+                for text in measuring.mistakes(declared):
                     self._observer.warn(text, text)
 
     def _check_idle(self, key: str, job: Job, able: set[int]) -> None:

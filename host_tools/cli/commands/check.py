@@ -18,10 +18,11 @@ from host_tools.config.target import Target
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_plan, board_setup, capacity, memory_advice
-from host_tools.ops.deploy import key_warnings, plan
+from host_tools.ops.deploy import hazards, key_warnings, plan
 from host_tools.ops.deploy import settings as stored_settings
 from host_tools.toolchain import building, symbols
 from host_tools.toolchain.analysis import app_warnings, measuring, timing, tls
+from host_tools.toolchain.analysis.app_keys import Keys
 from host_tools.toolchain.analysis.description import Description
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.building import Built
@@ -113,10 +114,6 @@ def _builds(described: Cluster, is_flashing: bool = False) -> list[_Build]:
         ]
         if app:
             notes += [*app_warnings.find(apps[member.id]), *timing.notes(described, member, apps)]
-            notes += measuring.warnings(apps[member.id])
-            has_turns = any(map(apps[member.id].names, ("output", "schedule", "exclusive")))
-            if member.is_client and member.app is None and has_turns:
-                notes.append(_inherited_note(member, app))
         memory = board_plan.of(described, member, built)
         fresh = board_plan.fresh(described, member, built)
         notes += filter(None, [memory_advice.warning(memory, built.board, fresh)])
@@ -139,20 +136,18 @@ def _builds(described: Cluster, is_flashing: bool = False) -> list[_Build]:
 
 def key_notes(described: Cluster) -> list[str]:
     """Warnings about the keys of [app]. Links nothing. Raises BuildError."""
+    apps = _apps(described).values()
+    return [*dict.fromkeys(key_warnings.warnings(described, _keys(described), apps))]
+
+
+def _keys(described: Cluster) -> dict[str, Keys | None]:
+    """What each app reads of [app], by its name. Raises BuildError."""
     codes = {
         app["name"]: MACHINE_CODES[heaps.kind_of(described, member).chip]
         for member in _boards(described)
         if (app := described.app_of(member))
     }
-    keys = {app: building.keys_of(app, code, described.folder) for app, code in codes.items()}
-    return [*dict.fromkeys(key_warnings.warnings(described, keys, _apps(described).values()))]
-
-
-def _inherited_note(client: Member, app: str) -> str:
-    return (
-        f"client {client.id} inherits the app {app}, so it takes turns at switching its outputs: "
-        f'in its [[client]], write `app = false` if it has no relay, or `app = "{app}"` if it has'
-    )
+    return {app: building.keys_of(app, code, described.folder) for app, code in codes.items()}
 
 
 def _expiry_note(room_kb: int) -> str:
@@ -202,11 +197,17 @@ def try_apps(described: Cluster, force: bool) -> list[str]:
     """
     described.clock.require_rule()
     outcomes = record_apps(described)
-    mistakes = [*dict.fromkeys(line for outcome in outcomes for line in outcome.mistakes)]
-    errors = [*mistakes, REFUSED] if mistakes and not force else []
+    mistakes = [line for outcome in outcomes for line in outcome.mistakes]
+    errors: list[str] = []
     with suppress(BuildError):  # the build reports it
-        apps = _apps(described).values()
-        errors[:0] = [error for app in apps for error in timing.errors(app, described.clock)]
+        apps = _apps(described)
+        for app in apps.values():
+            mistakes += [*measuring.mistakes(app), *app_warnings.mistakes(app)]
+            errors += timing.errors(app, described.clock)
+        errors += hazards.errors(described, apps)
+        errors += key_warnings.errors(described, _keys(described), apps.values())
+    mistakes = [*dict.fromkeys(mistakes)]
+    errors += [*mistakes, REFUSED] if mistakes and not force else []
     if errors:
         raise Failure("\n".join(dict.fromkeys(errors)), NOT_POSSIBLE)
     return [*mistakes, *dict.fromkeys(line for outcome in outcomes for line in outcome.warnings)]

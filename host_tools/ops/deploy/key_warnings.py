@@ -1,11 +1,14 @@
-"""Warns of keys in [app] that no app reads, and of those that an app needs and doesn't get."""
+"""Finds keys in [app] that no app reads, and those that an app needs and doesn't get."""
 
 from collections.abc import Collection, Iterator, Mapping
+from typing import Any
 
 from host_tools.config.cluster import CLUSTER_KEYS, Cluster
 from host_tools.raftlib import node_parameters
 from host_tools.toolchain.analysis.app_keys import Keys
 from host_tools.toolchain.analysis.description import Description
+
+Table = Mapping[str, Any]  # the section [app], as one board gets it
 
 PLACES = dict.fromkeys(CLUSTER_KEYS, "[cluster]") | {
     "timezone": "[clock]",
@@ -18,31 +21,59 @@ PLACES = dict.fromkeys(CLUSTER_KEYS, "[cluster]") | {
 SAFEGUARDS = {"active_low", "max_on_s", "min_off_s"}  # arguments of node.output()
 
 
+def errors(
+    described: Cluster, keys: Mapping[str, Keys | None], apps: Collection[Description]
+) -> Iterator[str]:
+    """The safeguards that the owner relies on in vain. For the arguments see `warnings`."""
+    for table, key in _unread(described, keys):
+        if key in SAFEGUARDS and table[key] and _is_left_out(key, apps):
+            yield _no_effect(described, table, key, apps)
+
+
 def warnings(
     described: Cluster, keys: Mapping[str, Keys | None], apps: Collection[Description]
 ) -> Iterator[str]:
-    """keys: by the name of each app. Apps inherit [app], so its keys need only one reader."""
-    tables = [*filter(None, map(described.running_app, described.everyone.values()))]
-    read = {"name"}
-    for table in tables:
+    """keys: by the name of each app."""
+    unread = [*_unread(described, keys)]
+    for table in _tables(described):
         found = keys.get(table["name"])
-        read.update(found.read if found else table)
         for key in sorted(found.required - table.keys()) if found else ():
             yield (
                 f'apps/{table["name"]}.py reads node.settings["{key}"], and will fail with '
                 f"KeyError: add `{key}` to [app]"
             )
-    for table in tables:
-        found = keys.get(table["name"])
         for key in sorted(table.keys() - {"name"}):
-            is_own = table[key] != described.app.get(key)
-            subject = f"`{key}` in " + ("a board's `app`" if is_own else "[app]")
-            if key not in (found.read if is_own and found else read):
-                yield f"{subject} has no effect, as the app never reads it: {_advice(key, apps)}"
+            subject = _subject(described, table, key)
+            if (table, key) in unread:
+                yield _no_effect(described, table, key, apps)
             elif isinstance(table[key], str) and table[key].lower() == "false":
                 yield f"{subject} is a text, which Python takes as true: write false without quotes"
             elif not found and key in SAFEGUARDS and _is_left_out(key, apps):
                 yield f"{subject} may have no effect: {_advice(key, apps)}"
+
+
+def _tables(described: Cluster) -> list[Table]:
+    return [*filter(None, map(described.running_app, described.everyone.values()))]
+
+
+def _unread(described: Cluster, keys: Mapping[str, Keys | None]) -> Iterator[tuple[Table, str]]:
+    """Apps inherit [app], so its keys need only one reader."""
+    tables = [(table, keys.get(table["name"])) for table in _tables(described)]
+    read = {key for table, found in tables for key in (found.read if found else table)}
+    for table, found in tables:
+        for key in sorted(table.keys() - {"name"}):
+            is_own = table[key] != described.app.get(key)
+            if key not in (found.read if is_own and found else read):
+                yield table, key
+
+
+def _subject(described: Cluster, table: Table, key: str) -> str:
+    return f"`{key}` in " + ("a board's `app`" if table[key] != described.app.get(key) else "[app]")
+
+
+def _no_effect(described: Cluster, table: Table, key: str, apps: Collection[Description]) -> str:
+    subject = _subject(described, table, key)
+    return f"{subject} has no effect, as the app never reads it: {_advice(key, apps)}"
 
 
 def _is_left_out(key: str, apps: Collection[Description]) -> bool:

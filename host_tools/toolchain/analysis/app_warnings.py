@@ -10,28 +10,43 @@ from host_tools.toolchain.apps.app_folder import APPS
 
 INVERTED = (
     "with safe=1, off() closes an active-low relay and on() opens it: use `active_low=True` in "
-    "its place, with which on() means on"
+    "its place, with which on() means on; or write value(0) and value(1) if you mean the levels"
 )
 
 
 def find(app: Description, is_for_board: bool = True) -> list[str]:
     """An app that isn't for a board may use all of CPython."""
-    inverted = [
-        f"{call.place}: {INVERTED}"
-        for call in app.node_calls("output")
-        if call.get("safe") == 1 and not call.get("active_low") and _may_be_switched(app, call)
-    ]
+    inverted = [f"{call.place}: {INVERTED}" for call in _high(app) if _may_be_switched(app, call)]
     uses = cpython_only.find(app.trees) if is_for_board else []
     lacking = [f"{APPS}/{use.path}, line {use.number}: {use.advice}" for use in uses]
     return [*dict.fromkeys(inverted), *lacking]
 
 
+def mistakes(app: Description) -> list[str]:
+    """Those of the warnings that are certain, and would switch a load the wrong way round."""
+    return [f"{call.place}: {INVERTED}" for call in _high(app) if _is_switched(app, call)]
+
+
+def _high(app: Description) -> list[Call]:
+    """The outputs whose safe level is high, though nothing is inverted."""
+    calls = app.node_calls("output")
+    return [call for call in calls if call.get("safe") == 1 and not call.get("active_low")]
+
+
+def _is_switched(app: Description, call: Call) -> bool:
+    """Whether on() or off() reaches that output. An app that uses value() means the levels."""
+    is_named = bool(_uses_of(app, call) & {"on", "off"})
+    return is_named or app.recording.switched.get(call.get("pin"), False)
+
+
 def _may_be_switched(app: Description, call: Call) -> bool:
-    """Whether on() or off() may reach that output. An app that uses value() means the levels."""
+    is_passed_on = "" in _uses_of(app, call) and (app.names("on") or app.names("off"))
+    return _is_switched(app, call) or is_passed_on and call.get("pin") not in app.recording.switched
+
+
+def _uses_of(app: Description, call: Call) -> set[str]:
     name = _variable_of(app, call)
-    uses = {use for tree in app.trees.values() for use in _uses(tree, name)} if name else {""}
-    is_passed_on = "" in uses and (app.names("on") or app.names("off"))
-    return bool(uses & {"on", "off"}) or app.recording.switched.get(call.get("pin"), is_passed_on)
+    return {use for tree in app.trees.values() for use in _uses(tree, name)} if name else {""}
 
 
 def _variable_of(app: Description, call: Call) -> str:

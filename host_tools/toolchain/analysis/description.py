@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from host_tools.toolchain.analysis.expressions import last_name
 from host_tools.toolchain.apps.app_folder import APPS
 
 COMPUTED = ...  # stands for an argument whose value is unknown, or is no plain data
@@ -92,6 +93,12 @@ class Description:
         nodes = (node for tree in self.trees.values() for node in ast.walk(tree))
         is_written = any(getattr(node, "attr", "") == attribute for node in nodes)
         return is_written or bool(self.node_calls(attribute))
+
+    def mentions(self, name: str) -> bool:
+        """Whether it has that name, as an attribute or as a variable."""
+        return any(
+            last_name(node) == name for tree in self.trees.values() for node in ast.walk(tree)
+        )
 
 
 def _output(call: Call) -> Output:

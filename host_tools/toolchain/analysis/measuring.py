@@ -26,12 +26,13 @@ STEADY = {
     "list", "local", "max", "min", "pop", "range", "round", "sorted", "sum", "ticks_add",
     "ticks_diff", "zip",
 }  # fmt: skip
+PASSIVE = {"append", "expect", "print", "skip", "sleep", "ticks_ms", "time", "utc"}
 WRITES = "add", "cas", "put", "set", "update"
 RESETS = "clear", "reset", "tare", "value", "zero"
 
 
-def warnings(app: Description) -> list[str]:
-    """One for each such loop in a function with `resume=True`."""
+def mistakes(app: Description) -> list[str]:
+    """One for each such loop in a function with `resume=True`, if a load may be on in it."""
     nodes = [(path, node) for path, tree in app.trees.items() for node in ast.walk(tree)]
     functions = {node.name: (path, node) for path, node in nodes if isinstance(node, Function)}
     resumed = {(c.path, c.line) for c in app.node_calls("schedule") if c.get("resume") == 1}
@@ -76,8 +77,23 @@ class Loops:
                 around = [outer for outer in loops if loop in ast.walk(outer)]
                 sleeps = "sleep" in _names(self._with_called([loop]))
                 if sleeps and not any(self._is_stored(one, outer) for outer in around):
-                    if self._measures(one, loop, counts - _locals(one)):
+                    is_loaded = self._may_have_load(function, loop)
+                    if is_loaded and self._measures(one, loop, counts - _locals(one)):
                         yield own_path, loop.lineno
+
+    def _may_have_load(self, function: Function, loop: ast.stmt) -> bool:
+        """False for a loop that only waits or samples before the function switches anything."""
+        before: list[ast.AST] = [*function.body]
+        while loop not in _walk(self._with_called(before[-1:])) and before:
+            before.pop()
+        calls = (one for one in _walk(self._with_called(before)) if isinstance(one, ast.Call))
+        return not all(map(self._is_passive, calls))
+
+    def _is_passive(self, call: ast.Call) -> bool:
+        """Calls of the app's own functions are, since the calls within them count."""
+        name = last_name(call.func)
+        is_read = name.startswith("read") or name == "value" and not call.args
+        return is_read or name in self._steady | self._functions.keys() | PASSIVE
 
     def _measures(self, function: Function, loop: ast.stmt, counts: set[str]) -> bool:
         exits = _exits(loop)

@@ -26,7 +26,7 @@ plain = machine.Pin({PLAIN}, machine.Pin.OUT)
 @node.exclusive("pump", ttl_s=600 if "long" in node.settings else 10)
 async def pump(number):
     try:
-        relay.off()
+        relay.value(0)
         plain.on()
         print("pumping")
         while "hang" not in orders:

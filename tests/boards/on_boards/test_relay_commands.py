@@ -87,12 +87,11 @@ def test_a_board_that_its_port_cannot_reset_runs_again(desk):
 
 
 def test_another_safe_level_is_refused_even_if_only_nvs_knows_the_old_one(desk, monkeypatch):
-    (desk.folder / "apps" / "pump.py").write_text(APP.replace("safe=0", "safe=1"))
+    (desk.folder / "apps" / "pump.py").write_text(APP.replace("safe=0", "active_low=True"))
 
     result = desk.run("deploy")
 
     assert "safe level of pin 4" in result.stderr and not desk.board.events("stopped")
-    assert "warning: apps/pump.py, line 7: with safe=1" in result.stderr
 
     monkeypatch.setattr(output_survey, "_running", lambda *args: None)
 

@@ -70,7 +70,7 @@ def app_with(body):
 
 def warnings(folder, source):
     (folder / "app.py").write_text(source, "utf-8")
-    return measuring.warnings(describe(folder / "app.py", {}, 1))
+    return measuring.mistakes(describe(folder / "app.py", {}, 1))
 
 
 def apps_in(page):
@@ -79,10 +79,25 @@ def apps_in(page):
 
 @pytest.mark.parametrize("body, words", LOOPS)
 def test_the_source_shows_a_loop_that_measures(tmp_path, body, words):
-    found = warnings(tmp_path, app_with(body))
+    app = app_with(f"a.on()\n{body}")
+    found = warnings(tmp_path, app)
 
     assert [words in text for text in found] == [True] * bool(words), found
-    assert not warnings(tmp_path, app_with(body).replace("resume=True", "resume=False"))
+    assert not warnings(tmp_path, app.replace("resume=True", "resume=False"))
+
+
+@pytest.mark.parametrize(
+    "body, is_refused",
+    [
+        ("while litres < 3: ~(1)\na.on(); ~(60)", False),
+        ("n = 0\nwhile n < 9: ~(1); n += soil.read_u16()\nawait hold(run, a, n)", False),
+        ("while litres < 60: a.on(); ~(1)", True),
+        ("while litres < 60: await hold(run, a)", True),
+        ("expander.writeto(32, b'1')\nwhile litres < 60: ~(1)", True),
+    ],
+)
+def test_such_a_loop_is_harmless_while_nothing_is_switched(tmp_path, body, is_refused):
+    assert len(warnings(tmp_path, app_with(body))) == is_refused
 
 
 @pytest.mark.slow

@@ -1,0 +1,77 @@
+"""What `deploy` refuses because a load would do the wrong thing, and the line that mends it."""
+
+import pytest
+
+from host_tools.cli.commands import check
+from host_tools.cli.options import Failure
+from host_tools.config import cluster
+from tests.support import projects
+
+pytestmark = pytest.mark.slow
+
+CLIENT = '[[client]]\nid = 11\nmac = "02:00:00:00:00:11"\nboard = "esp32_generic"\n'
+PUMP = """
+relay = node.output(26, "a", max_on_s=90)
+@node.schedule("a", every_s=600, resume=True)
+async def water(run):
+    relay.on()
+    await run.sleep(5)
+"""
+GATEWAY = """
+@node.exclusive("a")
+async def forward(number):
+    await asyncio.Event().wait()
+"""
+METER = PUMP.replace("await run.sleep(5)", "while litres < 60: await run.sleep(1)")
+METER += "litres = 0\ndef count(pin):\n    global litres\n    litres += 1\n"
+LOW = PUMP.replace("max_on_s=90", 'active_low=node.settings["low"]')
+
+
+def refusal(folder, app, more, force=False):
+    path = projects.make(folder, app, 3) / "cluster.toml"
+    is_option, start = not more.startswith("[["), "[app]\n"
+    text = path.read_text()
+    path.write_text(text.replace(start, start + more) if is_option else text + more)
+    try:
+        check.try_apps(cluster.load(path), force)
+    except Failure as e:
+        return e.message
+    return ""
+
+
+@pytest.mark.parametrize(
+    "app, more, words",
+    [
+        (PUMP, CLIENT, "`app = false`"),
+        (GATEWAY + "led = machine.Pin(2, machine.Pin.OUT)", CLIENT, "`app = false`"),
+        (PUMP, "active_low = true\n", "`active_low=node.settings"),
+        (LOW, 'low = "false"\n', "without quotes"),
+    ],
+)
+def test_force_does_not_stand_in_for_a_line_of_the_configuration(tmp_path, app, more, words):
+    assert words in refusal(tmp_path, app, more, force=True)
+
+
+@pytest.mark.parametrize(
+    "app, words",
+    [(METER, "this loop measures"), (PUMP.replace("max_on_s=90", "safe=1"), "`active_low=True`")],
+)
+def test_a_mistake_that_the_source_shows_is_refused_unless_forced(tmp_path, app, words):
+    assert words in refusal(tmp_path, app, "")
+    assert not refusal(tmp_path, app, "", force=True)
+
+
+@pytest.mark.parametrize(
+    "app, more",
+    [
+        (PUMP, CLIENT + "app = false\npage = true\n"),
+        (PUMP, CLIENT + "app = { pin = 4 }\n"),
+        (PUMP, CLIENT + 'role = "read"\n'),
+        (GATEWAY, CLIENT),
+        (PUMP, "active_low = false\n"),
+        (LOW, "low = false\n"),
+        (METER.replace("resume=True", "resume=False"), ""),
+    ],
+)
+def test_a_sound_project_passes(tmp_path, app, more):
+    assert not refusal(tmp_path, app, more)
