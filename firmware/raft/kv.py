@@ -73,7 +73,7 @@ MAX_BUCKETS = 2040
 # Every node holds this much more than its capacity: commands are admitted while others are under
 # way, and counters and locks grow in a full store.
 SLACK_BYTES = 3072
-SETTINGS_BYTES = 512  # the start of that, which keys under `settings/` may take
+SETTINGS_BYTES = 512  # the start of that, which keys under `settings/` and `_hold/` may take
 LOCKS_BYTES = 256  # its end, in which no free lock is taken
 
 _NOTHING = b""
@@ -142,7 +142,7 @@ class KeyValue:
         if kind > CAS and old and size_of(old) >= end:
             is_at_limit = SLACK_BYTES - LOCKS_BYTES < -free <= SLACK_BYTES
             return kind == ADD or b" " in old[end - 1 :] or not is_at_limit
-        free += SETTINGS_BYTES * head.startswith(b"settings/", 1)
+        free += SETTINGS_BYTES * (head.startswith(b"settings/", 1) or head.startswith(b"_hold/", 1))
         return self._needed(payload, old) <= max(0, free)
 
     def _needed(self, payload, old) -> int:

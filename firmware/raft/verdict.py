@@ -10,6 +10,7 @@ The thresholds, some of which each board applies as it makes its status:
   after it has reset its board, and during an update.
 - A job's exception counts as `failed` until the same board runs it again or restarts, and for an
   hour at most. A run's result counts until the next run starts.
+- A job's `overrun` hides its other problems, and lasts until the owner unpauses it.
 - A job has `no_holder` if on every board it has returned, has given way, or can't take its lock.
 - A task is `failing` after three exceptions within an hour, other than for an outage. That ends
   when it returns, or has run for 30 s more than twice the longest time between them. Rarer
@@ -65,6 +66,7 @@ PHRASES = {
     "inconsistent": "differ in their keys and values",
     "diverged": "differ in their state machines",
     "no_holder": "has no holder",
+    "overrun": "is stopped, since an output exceeded max_on_s twice in a row",
     "failed": "has failed",
     "cut": "had its last run cut",
     "missed": "missed its last run",
@@ -130,17 +132,23 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
         # No job is known to run then, so the jobs' own problems would add nothing.
         is_led = leader or any([one.leader and one.leader not in summaries for one in everyone])
         fault = "no_majority" if voting < needed else "slow" if is_led else "no_leader"
-        return _verdict(0, [("cluster", fault)] + problems)
+        return _verdict(0, [("cluster", fault)] + problems, {})
     if last + 1 >= LAST_INDEX:
         problems.append(("cluster", "last_index"))
     for name in sorted({name for one in summaries.values() for name in one.misfits}):
         problems.append(("setting " + name, "misfit"))
     # Such a board may hold any job, and may be the only one that has some other.
     has_unseen = any([one.fault in ("busy", "incomplete") for one in everyone])
-    problems += _job_problems(everyone, runs, has_unseen)
+    stops = {
+        name: trouble[8:]
+        for one in everyone
+        for name, trouble in one.troubles
+        if trouble.startswith("overrun ")
+    }
+    problems += _job_problems(everyone, runs, has_unseen, stops)
     problems += _app_problems(sound, "time" in [problem[1] for problem in problems])
     spare = 0 if has_unseen else min(fit - needed, _fewest_able(everyone, sound) - 1)
-    verdict = _verdict(max(0, spare), problems)
+    verdict = _verdict(max(0, spare), problems, stops)
     if MAY_ADD_MACHINE:
         verdict["text"] += _uncompared(summaries)
     return verdict
@@ -213,7 +221,7 @@ def _is_ready(state: str, has_reason: bool) -> bool:
     return state == "running" or state == "waiting" and not has_reason
 
 
-def _job_problems(everyone: list, runs: dict, has_unseen: bool) -> list:
+def _job_problems(everyone: list, runs: dict, has_unseen: bool, stops: dict) -> list:
     problems = []
     troubles = {
         name: trouble
@@ -224,8 +232,8 @@ def _job_problems(everyone: list, runs: dict, has_unseen: bool) -> list:
     for name in sorted({job[0] for one in everyone for job in one.jobs}):
         jobs = [job for one in everyone for job in one.jobs if job[0] == name]
         fault = _job_fault(jobs, has_unseen, *runs.get(name, ("", ""))) or troubles.get(name)
-        if fault:
-            problems.append(("job " + name, fault))
+        if fault or name in stops:
+            problems.append(("job " + name, "overrun" if name in stops else fault))
     return problems
 
 
@@ -304,10 +312,19 @@ def _job_fault(jobs: list, has_unseen: bool, result: str, problem: str) -> str:
     return result if result in PHRASES else ""
 
 
-def _verdict(spare: int, problems: list) -> dict:
+def _sentence(who: str, what: str, stops: dict) -> str:
+    if what != "overrun":
+        return who + " " + PHRASES[what]
+    phrase = PHRASES[what].replace("an output", "pin " + stops[who[4:]])
+    return "%s %s (`raftctl jobs --unpause %s` ends that)" % (who, phrase, who[4:])
+
+
+def _verdict(spare: int, problems: list, stops: dict) -> dict:
+    """stops: by job, the pin whose overruns have stopped it."""
     text = "Healthy."
     if problems:
-        text = "Not healthy: %s." % "; ".join([who + " " + PHRASES[what] for who, what in problems])
+        sentences = [_sentence(who, what, stops) for who, what in problems]
+        text = "Not healthy: %s." % "; ".join(sentences)
     if not problems or problems[0][0] != "cluster":
         text += " The cluster survives %s more failure%s." % (spare or "no", "s" * (spare != 1))
     return {"healthy": not problems, "spare": spare, "problems": problems, "text": text}

@@ -35,6 +35,7 @@ POLL_S = 0.2
 HANDOVER_S = 3.0  # for which a lock may be free between two turns
 CAS_ATTEMPTS = 20
 HAS_NO_RUNS = "is an exclusive job or a lock, and only a schedule has runs; a pause stops any job"
+OVERRUN = "pin {pin} exceeded max_on_s twice in a row"
 CONTENDED = "the schedule's record keeps changing: try again"
 
 
@@ -74,6 +75,12 @@ def lock_paused_s(client: Client, holds: list[int] | None) -> int:
     return 0
 
 
+def overrun_pin(holds: list[int] | None) -> int | None:
+    """The pin whose overruns have stopped the job with those holds."""
+    pin: int = holds[hold_format.OWNER_S] - hold_format.STOPPED_S if holds else -1
+    return pin if pin >= 0 else None
+
+
 def _completed(client: Client, job: Job, seen: Statuses) -> Job:
     """With what its holds, its lock and its history say."""
     if holds := holds_of(client, job.name):
@@ -81,6 +88,8 @@ def _completed(client: Client, job: Job, seen: Statuses) -> Job:
         paused_s = schedules.held_s(holds)
         if job.paused_s is not None and paused_s > job.paused_s:
             job = replace(job, paused_s=schedules.pause_left_s(paused_s))
+        if (pin := overrun_pin(holds)) is not None:
+            job = replace(job, reason=OVERRUN.format(pin=pin))
     if job.name and not job.holder:
         lock = client.get(job.name)
         # A short status has no jobs, and an incomplete one may lack them.

@@ -534,6 +534,11 @@ class Status:
         return tuple(self.fields.get("outputs", ()))
 
     @property
+    def stopping_pins(self) -> Sequence[int]:
+        """The outputs whose second overrun in a row stops their job."""
+        return tuple(self.fields.get("stops", ()))
+
+    @property
     def activity(self) -> Mapping[str, Sequence[int]] | None:
         """For each active job: whether an output is on, and the seconds left of its run."""
         return self.fields.get("active")

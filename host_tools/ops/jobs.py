@@ -2,13 +2,15 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
+from shlex import quote
 from typing import NamedTuple
 
 from host_tools import text
 from host_tools.client import schedules
+from host_tools.client.jobs import OVERRUN
 from host_tools.client.run_request import NO_PINS
 from host_tools.client.status import AnyStatuses, Statuses, parsed
-from host_tools.ops.problems import Trouble
+from host_tools.ops.problems import REMEDIES, Trouble
 from host_tools.raftlib import hold_format
 
 UNREPORTED = "no board reports running it"
@@ -42,6 +44,10 @@ def summaries(
             job = _Job(node, board, one.state, one.retry_s, reason, one.is_schedule, one.paused_s)
             jobs[name].append(job)
     for name, boards in sorted(jobs.items()):
+        troubles = [one.trouble.split() for one in schedules.reports_of(seen, name).values()]
+        if pins := [words[1] for words in troubles if words[:1] == ["overrun"]]:
+            yield stop(name, int(pins[0]))
+            continue
         what, remedy = _summary(boards, name in free)
         if holder := (busy_holders or {}).get(name):
             others = [_why(job) for job in boards if job.state in ("failed", "declined")]
@@ -56,6 +62,13 @@ def summaries(
             what += f"; {pause_words(schedules.pause_left_s(paused_s))}"
         type_ = "failed" if any(job.state == "failed" for job in boards) else "no_holder"
         yield Trouble(f"job {name}", what, remedy, type_ if remedy else "")
+
+
+def stop(name: str, pin: int) -> Trouble:
+    """For a job that overruns of that pin have stopped."""
+    what = f"it is stopped, since {OVERRUN.format(pin=pin)}"
+    remedy = REMEDIES["overrun"].replace("NAME", quote(name))
+    return Trouble(f"job {name}", what, remedy, "overrun")
 
 
 def pause_words(seconds: int | None) -> str:

@@ -5,11 +5,13 @@ so the rest counts from then.
 
 The time on outlasts a lost lock. The holder shares it at the key `_on/N/LOCK`, for the lock's
 output number N, as the padded list [1, seconds, board]. A schedule's runs keep their own count.
+
+Overruns in a row (raft/locks/hold_format.py) count for the job that has switched the output on.
 """
 
 from raft.interpreter import MAY_KEEP_LOCKS, sleep_ms, ticks_diff, ticks_ms
 from raft.kv import MAX_KEY
-from raft.locks.hold_format import NOT_ON, ON_PREFIX, ON_SIZE
+from raft.locks.hold_format import NOT_ON, ON_PREFIX, ON_SIZE, OWNER_SERIAL, SERIALS, STOPPED_S
 from raft.requests import ClusterError
 from raft.values.padded import fields_in, padded
 
@@ -24,6 +26,7 @@ class Limits:
 
     def __init__(self, node, output) -> None:
         self._output = output
+        self._user = output.job  # the job that has it on, or had it on last
         self._switched_at = ticks_ms()
         self._taking = None  # the last that this board has had
         self._is_resting = self._is_wanted = False
@@ -50,6 +53,18 @@ class Limits:
             self._carried_ms = self._on_ms() if is_lost and not self._output.job.paused_s else 0
         if was_on:
             self._switched_at, self._is_resting = ticks_ms(), True
+            # An on-time is regular unless a lost lock, a pause or an overrun has ended it.
+            user = self._user
+            if self._output.taking.left_ms() > 0 and user.taking.left_ms() > 0:
+                if self._row() == self._own_row():
+                    user.new_row = 0, 0
+
+    def _row(self) -> int:
+        user = self._user
+        return user.new_row and user.new_row[0] or user.holds[OWNER_SERIAL] // SERIALS
+
+    def _own_row(self) -> int:
+        return 1 + self._output.job.outputs.index(self._output)
 
     def note_release(self) -> None:
         """An app that gives the lock up ends the count, even if the output was never on here."""
@@ -67,10 +82,14 @@ class Limits:
     def shorten(self, left_ms: int) -> int:
         """For how long it may stay on; left_ms: by its lock. An overrun loses the lock."""
         output = self._output
+        if output.owners:
+            self._user = output.owners[0]
         if output.max_on_ms:
             on_ms = self._on_ms() if MAY_KEEP_LOCKS else ticks_diff(ticks_ms(), self._switched_at)
             left_ms = min(left_ms, output.max_on_ms - on_ms)
         if left_ms <= 0:  # the load then rests until the lock has expired
+            if output.stops_job and output.taking.left_ms() > 0:
+                self._user.new_row = self._own_row(), self._row() and STOPPED_S + output.number
             output.taking.abandon("pin %d was on for longer than max_on_s" % output.number)
         return left_ms
 

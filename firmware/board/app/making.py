@@ -6,11 +6,15 @@ from raft.locks.job import job_of
 MAX_S = 5 * 24 * 3600  # a difference of ticks ends at 6.2 days
 
 
-def new_output(guard, node, number, key, safe, active_low, max_on_s, min_off_s) -> Output:
+def new_output(
+    guard, node, number, key, safe, active_low, max_on_s, min_off_s, stop_on_overrun: bool = True
+) -> Output:
     """guard: the board's guard.Guard. Raises ValueError."""
     from board import levels  # here, so that nothing keeps it when it is unloaded
 
     safe = levels.checked(guard.outputs, number, safe, active_low)
+    if stop_on_overrun not in (False, True):  # Any text would count as true.
+        raise ValueError("stop_on_overrun is true or false, unquoted: %.20r" % (stop_on_overrun,))
     job = job_of(node, key)
     output = Output(guard, number, job, safe, bool(active_low))
     levels.remember(number, safe, guard.deployed)
@@ -20,6 +24,8 @@ def new_output(guard, node, number, key, safe, active_low, max_on_s, min_off_s) 
 
         output.max_on_ms, output.rest_ms = _milliseconds(max_on_s), _milliseconds(min_off_s)
         output.limits = Limits(node, output)  # type: ignore[assignment, unused-ignore]
+    if not stop_on_overrun:
+        output.stops_job = False
     guard.outputs.append(output)
     job.outputs += (output,)
     job.guard = guard

@@ -20,6 +20,7 @@ class Output:
 
     limits = None  # or limited.Limits
     max_on_ms = rest_ms = 0  # its `max_on_s` and `min_off_s`
+    stops_job = True  # its `stop_on_overrun`
     skipped_ms = 0  # for which it would have been on, while a resumed run is replayed
 
     def __init__(self, guard, number: int, job, safe: int, active_low: bool) -> None:

@@ -30,6 +30,8 @@ POLL_MS = 500
 def note_failure(job, taking, error, has_declined: bool) -> None:
     """Give the job (job.Job) its next pause. taking: of its lock, which is being left."""
     events = job.node.events
+    if job.new_row == (0, 0):  # An on-time that a failure has ended wasn't regular.
+        job.new_row = ()
     ran_s = (events.uptime() - job.started_ms) // 1000
     pause_s = max(1, 2 * job.pause_s, min(2 * ran_s, FIRST_S))
     if not taking.has_failed and (ran_s >= WELL_S or ran_s - job.on_ms // 1000 >= RESTED_S):

@@ -2,6 +2,12 @@
 
 Times are the seconds that are left. Any board counts them down (holds.py), so they need no common
 clock.
+
+Overruns of `max_on_s` use spare values of two fields, which boards of 0.8.0 keep and obey:
+
+- The thousands of OWNER_SERIAL are the *row*: 0, or 1 + the place among its lock's outputs of the
+  output that has overrun, and hasn't had a regular on-time since.
+- An overrun while there is a row stops the job. OWNER_S is then STOPPED_S + the pin's number.
 """
 
 from raft.kv import MAX_KEY
@@ -25,6 +31,8 @@ NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0
 # For how long an output has been on across changes of its holder (board/app/limited.py)
 ON_PREFIX, ON_SIZE, NOT_ON = b"_on/", 14, (1, 0, 0)
 FOR_EVER_S = 100_000_000  # of a pause without an end
+STOPPED_S = FOR_EVER_S + 1
+SERIALS = 1000  # after which a serial wraps
 
 # Each change of holders counts for two minutes, and all of them for at most thirteen. A job is
 # unstable while more than four changes count.

@@ -14,7 +14,9 @@ from raft.locks.hold_format import (
     OWNER_S,
     OWNER_SERIAL,
     REST_S,
+    SERIALS,
     SERIES_S,
+    STOPPED_S,
     UNSTABLE_MS,
     UNSTABLE_S,
     encoded_holds,
@@ -48,6 +50,7 @@ async def review(job: "Job", value: "bytes | None", paused_s: int) -> None:
     is_new_holder = job.state == "running" and not job.review_at_s
     known_s = job.holds[UNSTABLE_S]
     _note(job, value)
+    _review_row(job)
     unstable_s = _share_instability(job, known_s)
     shared_id = await _review_lock(job) if job.state == "running" else job.holds[LOCK_ID]
     if is_new_holder and (value is None or paused_s and not job.paused_s):
@@ -55,13 +58,27 @@ async def review(job: "Job", value: "bytes | None", paused_s: int) -> None:
         holds = first_holds(paused_s)
     elif job.clock_ms() // 1000 >= job.review_at_s:
         holds = _counted_down(job)
-    elif unstable_s != job.holds[UNSTABLE_S] or shared_id != job.holds[LOCK_ID]:
+    elif unstable_s != job.holds[UNSTABLE_S] or shared_id != job.holds[LOCK_ID] or _has_row(job):
         holds = list(job.holds)
     else:
         return
     holds[UNSTABLE_S], holds[LOCK_ID] = unstable_s, shared_id
     if value == job.hold_value:  # Another task may have read newer holds meanwhile.
         await _store(job, holds)
+
+
+def _review_row(job: "Job") -> None:
+    """A run ends the row only if it is done, since a later step of it may overrun."""
+    if job.new_row == (0, 0) and job.schedule:
+        if job.schedule.record.result not in ("running", "done"):
+            job.new_row = ()
+
+
+def _has_row(job: "Job") -> bool:
+    """Whether its `new_row` is ready to be stored."""
+    if job.new_row == (0, 0) and job.schedule:
+        return not job.run and job.schedule.record.result == "done"
+    return bool(job.new_row)
 
 
 async def _review_lock(job: "Job") -> int:
@@ -109,6 +126,8 @@ def _note(job: "Job", value: "bytes | None") -> None:
         ends[field] = end_s if _is_renewed(job.holds, holds, field) else min(ends[field], end_s)
         if 0 < left_s < FOR_EVER_S:
             job.review_at_s = min(job.review_at_s, ends[field] - max(0, left_s - CHECKPOINT_S))
+    if job.state == "failed" and job.holds[OWNER_S] >= STOPPED_S > holds[OWNER_S]:
+        job.start_over()  # The owner has ended the stop, and with it the failure.
     # Most jobs are never held, and share one tuple of zeros.
     job.hold_value, job.holds = value, NO_HOLDS if tuple(holds) == NO_HOLDS else holds
     job.hold_ends = ends if any(holds[OWNER_S : SERIES_S + 1]) else NO_HOLDS
@@ -147,7 +166,15 @@ async def rest_after_overrun(job: "Job", first_s: int, ttl_s: int) -> None:
 
 
 async def _store(job: "Job", holds: list) -> bool:
+    """Adds the job's `new_row`. That may be repeated, since a write's outcome can stay unknown."""
+    new_row = _has_row(job) and job.new_row
+    if new_row:
+        holds[OWNER_SERIAL] = SERIALS * new_row[0] + holds[OWNER_SERIAL] % SERIALS
+        holds[OWNER_S] = max(holds[OWNER_S], new_row[1])
     try:
-        return await job.swap(hold_key(job.key), job.hold_value, encoded_holds(holds))
+        is_stored = await job.swap(hold_key(job.key), job.hold_value, encoded_holds(holds))
     except ClusterError:
         return False
+    if is_stored and job.new_row is new_row:
+        job.new_row = ()
+    return is_stored

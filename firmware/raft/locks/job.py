@@ -85,6 +85,7 @@ class Job:
     holds = hold_ends = NO_HOLDS
     hold_value: "bytes | None" = None
     paused_s = review_at_s = 0
+    new_row: tuple = ()  # (row, pause) from board/app/limited.py, until holds.py has stored them
     skipped_ms = 0  # that a simulation has jumped over
     _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire
     unstable_until = 0
@@ -180,7 +181,8 @@ class Job:
     async def read_holds(self, paused_s: int, needs_settings: bool = False) -> None:
         """paused_s: by its schedule's record."""
         value = await self.stored(hold_key(self.key), needs_settings)
-        if value != self.hold_value or self.clock_ms() // 1000 >= self.review_at_s:
+        is_due = self.new_row and not self.run or self.clock_ms() // 1000 >= self.review_at_s
+        if value != self.hold_value or is_due:
             from raft.locks.holds import review
 
             await review(self, value, paused_s)
@@ -221,6 +223,8 @@ class Job:
         if is_granted and self._expiry:  # Count it now, because the load may reset this board too.
             self.took_expired = self.review_at_s = 1
         await self.read_holds(0, True)
+        if self.new_row and self.new_row[1]:  # a stop that isn't stored yet
+            return True
         return self.holds[REST_S] and not self.is_asked() or self.paused_s and not self.schedule
 
     async def wait_turn(self, taking: Taking) -> None:

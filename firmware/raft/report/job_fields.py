@@ -1,5 +1,7 @@
 """What a board's status says of its jobs (locks/job.py). A node loads this with its status."""
 
+from raft.locks.hold_format import STOPPED_S
+
 FAILED_MS = 3600000  # for which a failure shows, since no other board need ever hold the job
 
 
@@ -8,6 +10,9 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
     found: dict = {"jobs": {key.decode(): _entry(jobs[key], now_ms) for key in jobs}}
     troubles = [(key.decode(), _trouble(jobs[key], now_ms)) for key in jobs]
     troubles = [one for one in troubles if one[1]]
+    for key, job in jobs.items():
+        if job.paused_s >= STOPPED_S:
+            troubles.append((key.decode(), "overrun %d" % (job.paused_s - STOPPED_S)))
     if troubles:
         found["troubles"] = troubles
     active = {key.decode(): _activity(jobs[key]) for key in jobs if jobs[key].state == "running"}
@@ -17,6 +22,10 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
     locks = [key.decode() for key, job in jobs.items() if not (job.ttl_s or job.schedule)]
     if locks:
         found["locks"] = locks
+    outputs = [output for job in jobs.values() for output in job.outputs]
+    stops = [output.number for output in outputs if output.max_on_ms and output.stops_job]
+    if stops:
+        found["stops"] = stops
     return found
 
 

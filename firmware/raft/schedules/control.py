@@ -9,7 +9,16 @@ controller.py.
 import struct
 
 from raft.interpreter import IS_CLIENT
-from raft.locks.hold_format import APP_S, APP_SERIAL, FOR_EVER_S, OWNER_S, OWNER_SERIAL, STOP
+from raft.locks.hold_format import (
+    APP_S,
+    APP_SERIAL,
+    FOR_EVER_S,
+    OWNER_S,
+    OWNER_SERIAL,
+    SERIALS,
+    STOP,
+    STOPPED_S,
+)
 from raft.locks.locking import holder_in
 from raft.schedules.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history
 from raft.schedules.ledger import ALL_DONE_S
@@ -34,6 +43,8 @@ def request_run(record, board: int = 0, lock_paused_s: int = 0) -> None:
         raise ValueError("give the id of a board: %.20r" % (board,))
     if record.result == "running":
         raise ValueError("run %d hasn't ended" % record.number)
+    if record.paused_s >= STOPPED_S:
+        raise ValueError("it is stopped after two overruns: unpause it first")
     if record.paused_s:
         raise ValueError("the schedule is paused")
     if lock_paused_s:
@@ -49,14 +60,19 @@ def pause_length(seconds) -> int:
 
 
 def order_holds(holds: list, pause_s, is_owner: bool) -> None:
-    """pause_s: the new pause, 0 to end it, or None for a stop. The owner's replaces the app's."""
+    """pause_s: the new pause, 0 to end it, or None for a stop. The owner's replaces the app's.
+
+    Only the owner's 0 ends the stop after overruns, and their row.
+    """
     if pause_s is None:
         holds[STOP] = 1
         return
     field, serial = (OWNER_S, OWNER_SERIAL) if is_owner else (APP_S, APP_SERIAL)
     holds[APP_S] = 0
-    holds[field] = pause_s
-    holds[serial] = (holds[serial] + (0 < pause_s < FOR_EVER_S)) % 1000
+    if not (pause_s and holds[field] >= STOPPED_S):
+        holds[field] = pause_s
+    row = holds[serial] // SERIALS if pause_s else 0
+    holds[serial] = SERIALS * row + (holds[serial] + (0 < pause_s < FOR_EVER_S)) % SERIALS
 
 
 def order_record(record, holds: list, pause_s) -> None:

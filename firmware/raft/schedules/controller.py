@@ -1,7 +1,7 @@
 """An app's handle on a job. It loads commands.py when a command is given."""
 
 from raft import requests
-from raft.locks.hold_format import FOR_EVER_S
+from raft.locks.hold_format import FOR_EVER_S, STOPPED_S
 from raft.schedules.history import PREFIX as HISTORY_PREFIX
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -22,7 +22,10 @@ class Control:
         self.key = key
 
     async def state(self) -> dict:
-        """paused_s: how long its pause lasts: 0 if there is none, and None if it has no end."""
+        """paused_s: how long its pause lasts: 0 if there is none, and None if it has no end.
+
+        overrun_pin: the pin whose overruns have stopped it, or None.
+        """
         from raft.schedules.commands import current_record
 
         record = await current_record(self)
@@ -31,6 +34,7 @@ class Control:
             "board": record.board or None, "next_utc": record.next_due or None,
             "missed": record.missed, "cut": record.cuts, "problem": record.problem,
             "paused_s": None if record.paused_s >= FOR_EVER_S else record.paused_s,
+            "overrun_pin": record.paused_s - STOPPED_S if record.paused_s >= STOPPED_S else None,
         }  # fmt: skip
 
     async def history(self) -> list:

@@ -13,7 +13,7 @@ from rich.text import Text
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, json_option, timeout_option
 from host_tools.client import Client, ClusterError, Job, Run, busy, run_request, schedules
-from host_tools.client.jobs import STATUS_S, can_stop_waiting_run, read
+from host_tools.client.jobs import STATUS_S, can_stop_waiting_run, holds_of, overrun_pin, read
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import health, problems, survey, time_of_day
@@ -64,7 +64,7 @@ def _seconds(ctx: click.Context, param: object, given: str | None) -> int | None
     "--for", "for_s", metavar="DURATION", callback=_seconds,
     help="With --pause: such as 30m, 12h or 2d.  [default: until --unpause]",
 )  # fmt: skip
-@click.option("--unpause", metavar="NAME", help="End this job's pause.")
+@click.option("--unpause", metavar="NAME", help="End this job's pause, or its stop after overruns.")
 @cluster_option
 @timeout_option
 @json_option
@@ -140,8 +140,16 @@ def _stop(client: Client, name: str) -> Report:
 
 def _pause(client: Client, name: str, seconds: int | None) -> Report:
     client.pause_job(name, seconds)
+    if stop := _stop_line(client, name):
+        return {"name": name, "paused_s": None}, stop
     end = f"for {duration(1000 * seconds)}" if seconds else "until you end that with --unpause"
     return {"name": name, "paused_s": seconds}, f"{name} is paused {end}."
+
+
+def _stop_line(client: Client, name: str) -> str:
+    """Empty unless overruns have stopped the job."""
+    pin = overrun_pin(holds_of(client, name))
+    return "" if pin is None else advice.stop(name, pin).line
 
 
 def _unpause(client: Client, name: str) -> Report:
@@ -153,10 +161,11 @@ def _unpause(client: Client, name: str) -> Report:
 def _list(client: Client, as_json: bool) -> None:
     surveyed = survey.take(client, STATUS_S)
     found = read(client, surveyed.boards)
+    stopped = {where for where, type_ in surveyed.verdict.problems if type_ == "overrun"}
     if as_json:
         click.echo(json.dumps([asdict(job) for job in found]))
     elif found:
-        _print(client.cluster, found, bool(client.busy_nodes))
+        _print(client.cluster, found, bool(client.busy_nodes), stopped)
     elif not client.busy_nodes:
         click.echo("No board reports a job: see node.schedule() and node.exclusive().", err=True)
     for trouble in health.troubles(surveyed):
@@ -174,6 +183,8 @@ def _history(client: Client, name: str, as_json: bool) -> None:
         _print_runs(client.cluster, runs)
     else:
         click.echo(_safe(f"{name} has no history yet."), err=True)
+    if stop := _stop_line(client, name):
+        click.echo(stop, err=True)
 
 
 def _print_runs(cluster: Cluster, runs: list[Run]) -> None:
@@ -195,7 +206,8 @@ def _when(cluster: Cluster, utc: int | None, age_s: int | None) -> str:
     return "" if age_s is None else f"at least {duration(1000 * age_s)} ago"
 
 
-def _print(cluster: Cluster, found: list[Job], is_any_busy: bool) -> None:
+def _print(cluster: Cluster, found: list[Job], is_any_busy: bool, stopped: set[str]) -> None:
+    """stopped: the subjects of the verdict's `overrun`, which says all about them."""
     names = "job", "holder", "last run", "next run", "runs", "cut", "missed"
     table = tables.plain_table(*names, left=("job", "last run", "next run"))
     for column in table.columns[2:4]:
@@ -207,7 +219,7 @@ def _print(cluster: Cluster, found: list[Job], is_any_busy: bool) -> None:
         table.add_row(*(Text(_safe(cell)) for cell in (job.name, job.holder or UNTOLD, *cells)))
     tables.console().print(table)
     for job in found:
-        for note in _notes(job, is_any_busy):
+        for note in () if f"job {job.name}" in stopped else _notes(job, is_any_busy):
             click.echo(_safe(f"job {job.name}: {note}"))
 
 

@@ -18,6 +18,7 @@ class Board:
 
     is_target: it is deployed to. unguarded: the pins that the new app uses through `machine`.
     abandoned: if `old` is unknown, the locks that it holds and that the new app doesn't name.
+    new_stops: the pins whose overruns will stop their job, and haven't so far; None if computed.
     """
 
     id: int
@@ -26,6 +27,7 @@ class Board:
     is_target: bool = True
     unguarded: frozenset[int] = frozenset()
     abandoned: frozenset[str] = frozenset()
+    new_stops: frozenset[int | None] = frozenset()
 
     @property
     def removed(self) -> list[Output]:
@@ -71,6 +73,20 @@ def level_change(old: Output, outputs: frozenset[Output]) -> str:
         "two apps switches the load on wherever it runs without the lock: switch the load's power "
         "off, check the wiring and the pull resistor, and pass --change-outputs"
     )
+
+
+def announcements(boards: Sequence[Board]) -> Iterator[str]:
+    """What the owner has to know before any board is changed."""
+    outputs = {
+        new for one in boards if one.is_target for new in one.new if new.pin in one.new_stops
+    }
+    for pin, lock in sorted({(new.pin, new.lock) for new in outputs}, key=str):
+        subject = "an output" if pin is None else f"pin {pin}"
+        yield (
+            f"from now on, if {subject}{f' (lock {lock})' if lock else ''} exceeds max_on_s twice "
+            "in a row, its job stays off until you unpause it. If off is the danger, as with frost "
+            "protection, add stop_on_overrun=False to its node.output()"
+        )
 
 
 def warnings(board: Board) -> Iterator[str]:

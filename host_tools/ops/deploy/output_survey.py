@@ -44,6 +44,7 @@ def survey(described: Cluster, targets: Collection[int], asked: Mapping[str, Ask
         for one in members
     ]
     surveyed = [replace(board, old=old) for board, old in zip(planned, olds, strict=True)]
+    surveyed = [_with_stops(described, one, statuses.get(one.id, NO_STATUS)) for one in surveyed]
     if any(board.old is None and board.new for board in surveyed):
         holders = _holders(described)
         return [_with_abandoned(described, board, holders) for board in surveyed]
@@ -88,6 +89,20 @@ def _running(
     mark = asked.deployed if asked else status.mark
     rows = status.outputs or symbols.outputs(described.path.parent, member.id, mark)
     return None if rows is None else frozenset(Output(*row[:3]) for row in rows)
+
+
+def _with_stops(described: Cluster, board: Board, status: Status) -> Board:
+    """An output that the board has already is taken to lack the stop, unless its status says so."""
+    if not board.new or board.old == frozenset():
+        return board
+    app = described.app_of(described.everyone[board.id])
+    pins = {
+        pin if isinstance(pin := call.get("pin"), int) else None
+        for call in building.declared(app, board.id, described.folder).node_calls("output")
+        if call.get("max_on_s") and call.get("stop_on_overrun", True)
+    }
+    known = {*status.stopping_pins, None} if status.stopping_pins else set()
+    return replace(board, new_stops=frozenset(pins - known))
 
 
 def _statuses(described: Cluster, members: list[Member]) -> dict[int, Status]:

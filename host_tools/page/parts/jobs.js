@@ -67,12 +67,15 @@ export class JobCard {
     const report = holder?.jobs.get(this.name);
     const [isOn, leftS] = holder?.active.get(this.name) ?? [];
     const isPaused = !!state && state.paused_s !== 0;
+    const isStopped = typeof state?.overrun_pin === "number";
     const isRunning = this.isRunning = isSchedule ? state?.result === "running" : !!holder;
     const reason = (report ? [report] : reports).find((one) => one[2])?.[2];
     const running = `running on board ${isSchedule ? state?.board : holder?.id}`;
-    setText(this.badge, isRunning ? running : isPaused ? "paused" : state && isSchedule ? "idle" : "unknown");
+    setText(this.badge, isRunning ? running : isStopped ? "stopped" : isPaused ? "paused" : state && isSchedule ? "idle" : "unknown");
     this.badge.classList.toggle("on", isRunning);
-    setText(this.problem, [PROBLEMS[state?.problem], reason && capitalized(reasonText(reason))].filter(Boolean).join(" "));
+    setText(this.unpause, isStopped ? "End the stop" : "End the pause");
+    setText(this.problem, isStopped ? `Pin ${state.overrun_pin} was on for longer than its safety limit, twice in a row.`
+      : [PROBLEMS[state?.problem], reason && capitalized(reasonText(reason))].filter(Boolean).join(" "));
     const output = typeof isOn === "boolean" ? `Its output is ${isOn ? "on" : "off"}.` : "";
     const left = isRunning && leftS ? `${duration(leftS)} left, unless more steps follow.` : "";
     setText(this.activity, isSchedule ? left : output);
@@ -111,6 +114,7 @@ export class JobCard {
 
 /** @param {any} state @param {number|null|undefined} dueS by the board that holds the job */
 function nextRun(state, dueS) {
+  if (typeof state.overrun_pin === "number") return "Stopped until you end that. First check what should switch it off.";
   if (state.paused_s === null) return "Paused until you end that.";
   if (state.paused_s) return `Paused until ${moment(Date.now() + 1000 * state.paused_s)}.`;
   const ms = state.next_utc ? 1000 * state.next_utc : Date.now() + 1000 * (dueS ?? NaN);
