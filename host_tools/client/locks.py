@@ -2,10 +2,12 @@
 
 # mypy: allow-untyped-calls
 
-from host_tools.client.pending import NotCommitted, Request, Steps
+from host_tools.client.pending import NotCommitted, Refused, Request, Steps
 from host_tools.client.protocol import Exchange
 from host_tools.client.sync import Client
-from host_tools.raftlib import kv, listing, messages, requests
+from host_tools.raftlib import hold_format, kv, listing, messages, requests
+
+DELETER, DELETER_TTL_S = b"raftctl-delete", 2
 
 
 def marked(client: Client, prefix: bytes) -> set[bytes]:
@@ -21,6 +23,21 @@ def is_marked(client: Client, key: bytes) -> bool:
         return False
     # A key sorts before all others that start with it.
     return key in client._run(_marked(client._asks, key, first_page=True))
+
+
+def require_deletable(client: Client, key: bytes) -> None:
+    """Raises Refused for a lock that is held, unless it is a job's, whose boards then wait.
+
+    Only a request for a lock tells whether it has expired, so this takes one that names an owner.
+    """
+    if is_marked(client, key) and client.get(hold_format.hold_key(key)) is None:
+        if b" " in (client.get(key) or b""):
+            number, seconds = client.lock(key, DELETER, DELETER_TTL_S)
+            if not number:
+                raise Refused(
+                    f"{key.decode(errors='replace')} is a lock that is held, and deleting it would "
+                    f"let a second holder in: end its holder, and wait up to {seconds} s"
+                )
 
 
 def _marked(asks: Exchange, prefix: bytes, first_page: bool = False) -> Steps[set[bytes]]:

@@ -188,12 +188,12 @@ async def meddle():
     with running(tmp_path, STEADY + program, has_client=True) as pump:
         settled_holder(pump)
         with pump.computer.client() as client:
-            with pytest.raises(ClusterError, match="a lock that is held"):
+            with pytest.raises(ClusterError, match="that key is a lock"):
                 client.put("pump", "on")
-            with pytest.raises(ClusterError, match="a lock that is held"):
+            with pytest.raises(ClusterError, match="that key is a lock"):
                 while not client.cas("pump", client.get("pump"), "1"):
                     pass
-        until(pump, lambda: len(said(pump, "that key is a lock that is held")) == 8)
+        until(pump, lambda: len(said(pump, "that key is a lock")) == 8)
 
         assert len(periods(pump)) == 1
 

@@ -22,7 +22,7 @@ from raft.interpreter import (
     WAKES_LATE,
     ticks_diff,
 )
-from raft.kv import CAS, GET, MAX_KEY, PUT
+from raft.kv import ADD, CAS, GET, MAX_KEY, PUT, value_at
 from raft.limits import (
     CLIENT_CODE_BYTES,
     LAST_INDEX,
@@ -33,6 +33,7 @@ from raft.limits import (
 from raft.refusals import Busy, Full, HandingOver, NotLeader, Refused, TooLong
 from raft.server.memory import drop_history_for, has_room_for_status, make_room
 from raft.server.request import IN_DOUBT, UNPROPOSED, Request
+from raft.values.blobs import size_of
 from raft.wakeup import wake_all
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
@@ -63,6 +64,7 @@ MAX_MEMORY_ERRORS = 200
 _GET = bytes((0, GET))  # how a query for a key's value begins
 _MAX_GET = 2 + MAX_KEY
 _IN_EXPIRING = 9  # where the store's command begins in one for fsm/expiry.py
+_RECORDS = b"_job_hol_las_ste_aga_run_on/"  # how the keys of a job's records begin
 _STATUS = {
     NotLeader: messages.NOT_LEADER,
     Busy: messages.BUSY,
@@ -421,12 +423,27 @@ class Service:
             self.node.admission.check(data)
 
     def check(self, payload: "Buffer") -> None:
-        """Raises Refused at the log's last index, and for a write that would break a lock."""
-        is_suspect, locks, at = self._core.log.last >= LAST_INDEX, self.node.own_kv.locks, 0
-        if locks and payload:
+        """Raises Refused at the log's last index, and for a write that would break a job."""
+        is_suspect, kv, at = self._core.log.last >= LAST_INDEX, self.node.own_kv, 0
+        jobs = getattr(self.node, "known_jobs", None) or ()
+        if (kv.locks or jobs) and payload:
             at = _IN_EXPIRING if payload[0] else 1
-            if len(payload) > at + 1 and payload[at] in (PUT, CAS):
-                is_suspect |= bytes(payload[at + 1 : at + 2 + payload[at + 1]]) in locks
+            if (
+                len(payload) > at + 1
+                and payload[at] in (PUT, CAS, ADD)
+                and payload[at + 1] <= MAX_KEY
+            ):
+                head = bytes(payload[at + 1 : at + 2 + payload[at + 1]])
+                if head[1:2] == b"_" and head[1:5] in _RECORDS:
+                    # The boards' own writes keep a record's size, and begin with "[" or a format.
+                    start = at + value_at(memoryview(payload)[at:])
+                    is_resized = len(head) + len(payload) - start != size_of(kv.record(head) or b"")
+                    is_suspect |= (
+                        at > 1 or is_resized or bytes(payload[start : start + 1]) not in b"[\1"
+                    )
+                elif head[1:] in jobs or kv.record(bytes((len(head) + 5,)) + b"_hold/" + head[1:]):
+                    is_suspect = True
+                is_suspect |= head in kv.locks
         if is_suspect:
             from raft.server.vetoes import check
 

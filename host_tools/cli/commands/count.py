@@ -4,7 +4,6 @@ from pathlib import Path
 
 import click
 
-from host_tools.cli import lock_warnings
 from host_tools.cli.commands.values import about, connected
 from host_tools.cli.options import TakesValues, cluster_option, timeout_option
 
@@ -22,10 +21,8 @@ def count(key: str, delta: int, cluster_file: Path, timeout: float) -> None:
     """
     with connected(cluster_file, timeout) as client:
         ttl_s = client.ttls(key).get(key)
-        warning = lock_warnings.for_write(client, key)
         with about(key):
             click.echo(client.add(key, delta))
-    lock_warnings.show(warning)
     if ttl_s:
         click.echo(
             f"warning: {key} no longer expires: `raftctl put` it again with --ttl {ttl_s}", err=True

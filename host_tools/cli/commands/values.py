@@ -11,7 +11,7 @@ from typing import Any
 
 import click
 
-from host_tools.cli import completion, lock_warnings, text_warnings
+from host_tools.cli import completion, text_warnings
 from host_tools.cli.options import (
     NEGATIVE,
     NOT_POSSIBLE,
@@ -22,7 +22,7 @@ from host_tools.cli.options import (
     json_option,
     timeout_option,
 )
-from host_tools.client import Client, ClusterError, Gone, snapshot
+from host_tools.client import Client, ClusterError, Gone, locks, snapshot
 from host_tools.client.pending import OPEN_OUTCOME, UNCHANGED
 from host_tools.client.watch import Change
 from host_tools.config.cluster import MAX_NODE
@@ -72,10 +72,13 @@ def put(key: str, value: str, ttl: int | None, cluster_file: Path, timeout: floa
     """
     with connected(cluster_file, timeout) as client:
         data = value_bytes(value)
-        warning = lock_warnings.for_write(client, key)
         client.put(key, data, ttl)
-        warning = warning or text_warnings.for_write(client, key, data)
-    lock_warnings.show(warning)
+        _warn(text_warnings.for_write(client, key, data))
+
+
+def _warn(warning: str) -> None:
+    if warning:
+        click.echo(f"warning: {warning}", err=True)
 
 
 @click.command(cls=TakesValues)
@@ -214,14 +217,14 @@ def delete(key: str, prefix: bool, cluster_file: Path, timeout: float) -> None:
     """Remove KEY.
 
     With --prefix, keys are removed one at a time, and KEY must not be empty. The exit status is 1
-    if there is no such key. A held lock is removed too, with a warning.
+    if there is no such key. A job's lock stays blocked for its ttl_s, and any other lock is refused
+    while it is held.
     """
     if prefix:
         return delete_all(key, cluster_file, timeout)
     with connected(cluster_file, timeout) as client:
-        warning = lock_warnings.for_delete(client, os.fsencode(key))
+        locks.require_deletable(client, os.fsencode(key))
         existed = client.delete(key)
-    lock_warnings.show(warning)
     if not existed:
         answer_no(f"no such key: {key}")
 
@@ -232,11 +235,10 @@ def delete_all(prefix: str, cluster_file: Path, timeout: float) -> None:
     with connected(cluster_file, timeout) as client:
         matching = client.keys(os.fsencode(prefix))
         for done, key in enumerate(matching):
-            warning = lock_warnings.for_delete(client, key)
             with resumable(done, len(matching)):
+                locks.require_deletable(client, key)
                 client.delete(key)
             click.echo(key)
-            lock_warnings.show(warning)
     if not matching:
         answer_no(f"no key begins with {prefix}")
 
@@ -273,13 +275,12 @@ def cas(
         raise click.UsageError("give KEY EXPECTED NEW, or KEY NEW and --absent")
     expected = None if absent else value_bytes(values[0])
     with connected(cluster_file, timeout) as client:
-        warning = lock_warnings.for_write(client, key)
         new = value_bytes(values[-1])
         stored = client.cas(key, expected, new)
-        warning = warning or text_warnings.for_write(client, key, new)
+        warning = text_warnings.for_write(client, key, new)
     if not stored:
         answer_no(f"{key} exists" if absent else f"{key} has another value")
-    lock_warnings.show(warning)
+    _warn(warning)
 
 
 @click.command(cls=TakesValues)

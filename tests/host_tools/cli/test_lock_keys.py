@@ -1,0 +1,44 @@
+"""`raftctl delete` of a lock's key."""
+
+import pytest
+from click.testing import CliRunner
+
+from host_tools.cli.group import main
+from host_tools.client import Client
+from host_tools.raftlib import hold_format
+from tests.support.fake import fake_cluster, leads
+
+
+@pytest.fixture
+def run(tmp_path):
+    with fake_cluster(tmp_path / "cluster.toml", leads(1)) as cluster:
+        with Client(cluster.file, 20) as client:
+            client.lock("pump", "2-123456789", 600)
+            client.put("_hold/pump", hold_format.encoded_holds(hold_format.NO_HOLDS))
+            client.lock("backup", "laptop", 600)
+            client.lock("free", "laptop", 600)
+            client.unlock("free", "laptop")
+            client.put("expired", "3 laptop 0")
+            client.unlock("expired", "other")
+            client.put("date", "24 December 2026")
+
+        def invoke(command):
+            options = "--cluster", str(cluster.file), "--timeout", "20"
+            return CliRunner().invoke(main, [*command.split(), *options])
+
+        yield invoke
+
+
+@pytest.mark.parametrize("command", ["delete backup", "delete --prefix b"])
+def test_a_held_lock_without_a_job_stays(run, command):
+    result = run(command)
+
+    assert result.exit_code == 2 and "backup is a lock that is held" in result.stderr
+    assert "laptop" in run("get backup").stdout
+
+
+@pytest.mark.parametrize("key", ["pump", "free", "expired", "date"])
+def test_any_other_key_goes_without_a_word(run, key):
+    result = run(f"delete {key}")
+
+    assert (result.exit_code, result.stderr, run(f"get {key}").exit_code) == (0, "", 1)
