@@ -11,7 +11,8 @@ The thresholds, some of which each board applies as it makes its status:
 - A job's exception counts as `failed` until the same board runs it again or restarts, and for an
   hour at most. A run's result counts until the next run starts.
 - A job's `overrun` hides its other problems, and lasts until the owner unpauses it.
-- A job has `no_holder` if on every board it has returned, has given way, or can't take its lock.
+- A job has `no_holder` if on every board it has returned, has given way, or can't take its lock;
+  and while a board keeps the lock after a return.
 - A task is `failing` after three exceptions within an hour, other than for an outage. That ends
   when it returns, or has run for 30 s more than twice the longest time between them. Rarer
   exceptions show only in `raftctl logs`, since they look like glitches of a task that works.

@@ -35,7 +35,6 @@ STOPPED_CALLS = 10
 class GuardedTaking(Taking):
     """Of a lock that has outputs. formers: the takings of their former locks."""
 
-    deleted_s = MIN_TTL_S
     formers: tuple = ()
 
     def __init__(self, guard, job, ttl_s: int) -> None:

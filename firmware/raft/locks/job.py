@@ -24,10 +24,14 @@ class GiveWay(Exception):
 
 
 async def hold(node, key: bytes, ttl_s: int, function) -> None:
-    """Run `function(fencing number)` under the lock, until it returns. Turns go on for ever."""
+    """Run `function(fencing number)` under the lock, until it returns. Turns go on for ever.
+
+    A function that has switched an output on keeps the lock after its return, or the next board
+    would repeat its work.
+    """
     job = job_of(node, key)
-    job.ttl_s = ttl_s
-    while True:
+    job.ttl_s, is_done = ttl_s, False
+    while not is_done:
         try:
             async with job.new_taking(ttl_s) as number:
                 if not job.schedule:
@@ -38,12 +42,14 @@ async def hold(node, key: bytes, ttl_s: int, function) -> None:
                     job.end_work()
                 job.strikes = 0
                 if not (job.rotates or job.schedule):
-                    job.state = "done"
-                    return
+                    job.state, is_done = "done", True
+                    while job.has_switched:
+                        await sleep_ms(POLL_MS)
         except LockLost:
             job.note_change()
         except GiveWay:
             pass
+    job.state = "done"
 
 
 def job_of(node, key: bytes) -> "Job":
@@ -73,6 +79,7 @@ class Job:
     sharers: tuple = ()  # the schedules that take its lock for each run
     ttl_s = 0  # of its lock, if a board keeps that while all is well
     rotates = False
+    has_switched = False  # whether its present or last work has switched an output on
     holders: tuple = ()  # see turns.py
     benched = strikes = 0  # the turns that it still sits out, and that it got for its last failure
     failed_ms = 0  # the uptime then
@@ -121,7 +128,7 @@ class Job:
         return [output for job in jobs for output in job.outputs if self in output.owners]
 
     def begin_work(self, run) -> None:
-        self.run, self.task = run, asyncio.current_task()
+        self.run, self.task, self.has_switched = run, asyncio.current_task(), False
 
     def end_work(self) -> None:
         """Switch its outputs off, except those that another job wants too."""
@@ -226,6 +233,11 @@ class Job:
         if self.new_row and self.new_row[1]:  # a stop that isn't stored yet
             return True
         return self.holds[REST_S] and not self.is_asked() or self.paused_s and not self.schedule
+
+    def was_taken(self) -> bool:
+        """The first holder stores the holds, but a shared lock has them before its first run."""
+        has_run = not self.sharers or any([one.record.number for one in self.sharers])
+        return bool(self.taking or self.hold_value and has_run)
 
     async def wait_turn(self, taking: Taking) -> None:
         if self.pause_s:

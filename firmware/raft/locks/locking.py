@@ -16,6 +16,10 @@ The lock lies at the key NAME of the store (counters.py), and expires unless it 
     LEAVING  an UNLOCK command is under way     that is done, or has failed      (over)
 
 No state leads back to HELD, so a late renewal can't revive a lost lock.
+
+Only a missing key gives the number 1. If the lock is known to have had a holder before, the key was
+deleted or erased, and that holder may still be at work. The lock is then left to expire unused,
+which keeps all others out for its `ttl_s` too.
 """
 
 import asyncio
@@ -49,6 +53,11 @@ def holder_in(value) -> tuple:
     return number, int(board) if board != owner and board.isdigit() else 0, expiry
 
 
+def _new_owner(board: int) -> bytes:
+    # Without the leading zero, boards and tools of 0.8.0 refuse commands for the job.
+    return b"%d-%010d" % (board, draw(1, (1 << 30) - 1) % 1000000000)
+
+
 def _release(node):
     from raft.api.release import release
 
@@ -63,14 +72,14 @@ class Taking:
 
         await wait_turn(taking)         the lock seems free; it is requested when this returns
         await is_held_back()            the lock was granted; if this is true, it is left to expire
+        was_taken()                     whether the lock is known to have had a holder
         note_holder(value)              the lock has that value now
         note_obstacle(error)            a request has failed, or "" if one has been answered
         note_start(taking)              the lock is held
         note_end(taking, state, error)  the block has ended, in the state HELD or LOST
     """
 
-    deleted_s = 0  # that it keeps waiting for a holder whose key was deleted
-    is_abandoned = has_failed = False
+    is_abandoned = has_failed = _has_seen_other = False
     loss = "the board stood still, or no leader answered"
 
     def __init__(self, node, key: bytes, ttl_s: int, observer=None) -> None:
@@ -83,8 +92,7 @@ class Taking:
         self.node = node
         self.key = key
         self.ttl_s = ttl_s
-        # Without the leading zero, boards and tools of 0.8.0 refuse commands for the job.
-        self.owner = b"%d-%010d" % (node.id, draw(1, (1 << 30) - 1) % 1000000000)
+        self.owner = _new_owner(node.id)
         self.state = WAITING
         self.observer = observer
         self.helpers: list = []
@@ -119,6 +127,10 @@ class Taking:
                 self.number, seconds = await self._ask()
                 if not self.number:
                     self.state = WAITING
+                elif self.number == 1 and (
+                    self._has_seen_other or observer and observer.was_taken()
+                ):
+                    self.state, self.owner = WAITING, _new_owner(node.id)
                 elif not (observer and await observer.is_held_back()) and self.left_ms() > 0:
                     self.state = HELD
                 if observer:
@@ -209,9 +221,9 @@ class Taking:
             if value != seen:
                 if self.observer:
                     self.observer.note_holder(value)
-                if value is None:
-                    seconds = min(seconds, self.deleted_s)
-                elif not holder_in(value)[2]:
+                if value and self.owner not in value:
+                    self._has_seen_other = True
+                if not holder_in(value)[2]:
                     seconds = 0
                 elif IS_CLIENT:
                     # It lacks the cluster's time, and the reply may be about an earlier holder.

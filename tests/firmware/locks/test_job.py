@@ -33,10 +33,11 @@ def test_a_function_that_returns_is_called_again_only_in_turns(node, rotates, nu
 
 def test_a_pause_keeps_a_job_from_starting_and_ends_it(node):
     node[b"_hold/a"], job = hold_value(APP_S=1), job_of(node, b"a")
+    node[b"a"] = b"1"
     node.start(hold(node, b"a", 4, lambda number: asyncio.sleep(99)))
 
     node.run(1)
-    assert node[b"a"] is None
+    assert node[b"a"] == b"1"
     node.run(4)
     assert job.state == "running" and not node.events
     node[b"_hold/a"] = hold_value(OWNER_S=9)

@@ -49,7 +49,8 @@ def test_a_lock_is_renewed_and_given_back(node, taking):
     [
         (False, {}, 6, 2),
         (False, {2: b"1"}, 2, 2),
-        (False, {1: None}, 3, 2),
+        (False, {1: None}, 5, 4),
+        (True, {1: None}, 5, 4),
         (False, {2: b"1 2-0 9"}, 9, 2),
         (True, {}, 6, 3),
         (True, {2.2: b"1"}, 2.5, 2),
@@ -61,7 +62,7 @@ def test_it_asks_when_the_lock_should_be_free(node, taking, is_client, changes, 
     if is_client:
         node.become_client()
 
-    assert node.seconds_for(having(taking, deleted_s=2).__aenter__()) == seconds
+    assert node.seconds_for(taking.__aenter__()) == seconds
     assert len(node.sent) == requests
 
 
