@@ -1,19 +1,23 @@
-"""Follows how an app's jobs switch their outputs, and warns of what a takeover or a limit cuts."""
+"""Follows how an app's jobs switch their outputs, and finds what a takeover or a limit cuts."""
 
+import ast
 import asyncio
 import math
 import sys
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import wraps
 from typing import Any, NamedTuple
 
 from host_tools.dry_run.app_code import Place, callers, path_of
 from host_tools.dry_run.findings import Findings
+from host_tools.dry_run.returns import Returns
 from host_tools.simulation.boot import Boot
 from host_tools.testing.takeovers import watch_steps
+from host_tools.toolchain.analysis.expressions import last_name
 
 MAX_ROUNDS = 130  # of a loop in a run, which may be waiting for an input that never changes here
+SLEEPS = "sleep", "sleep_ms"
 OUTSIDE = "a takeover cuts a run that waits here with an output on: wait with run.sleep()"
 TOO_LONG = (
     "pin {pin} stays on for at least {on_s:g} s with the settings' defaults, so max_on_s={limit:g} "
@@ -26,7 +30,7 @@ REPEATED = (
 
 
 class _Output(NamedTuple):
-    job: Any  # the firmware's, whose lock guards it
+    guarded: Any  # the firmware's
     safe_level: int
     max_on_s: float
 
@@ -39,6 +43,7 @@ class _Period:
     task: object
     is_in_run: bool
     on_s: float = 0
+    fixed_s: dict[Place, float] = field(default_factory=dict)  # the sleeps that no input changes
     is_timed: bool = True  # False once an input has changed, which may be what ends it
 
 
@@ -47,6 +52,7 @@ class Loads:
         self.switched: dict[int, bool] = {}  # see `Recording`
         self.rounds = Counter[object]()  # how often the app has slept, by the calls that led there
         self._boot, self._clock, self._findings = boot, boot.app_clock, findings
+        self._code, self._returns = findings._code, Returns(findings._code, findings)
         self._outputs: dict[int, _Output] = {}
         self._periods: dict[int, _Period] = {}
         self._usual: set[Place] = set()  # the lines whose periods were timed with middling inputs
@@ -63,7 +69,7 @@ class Loads:
     def watch_output(self, output: Any) -> None:
         """Its limits are lifted, since they count the node's time and not the app's."""
         level, max_on_s = self._boot.board.pins[output.number], output.max_on_ms / 1000
-        self._outputs[output.number] = _Output(output.job, level, max_on_s or math.inf)
+        self._outputs[output.number] = _Output(output, level, max_on_s or math.inf)
         output.max_on_ms = output.rest_ms = 0
 
     def watch_run(self, run: Any) -> None:
@@ -102,7 +108,8 @@ class Loads:
             if period and period.is_timed and period.task is asyncio.current_task():
                 self._check(pin, period)
         elif place := next(callers(), None):
-            is_in_run = bool(output.job.schedule or output.job.sharers)
+            self._returns.note_switch(output.guarded)
+            is_in_run = bool(output.guarded.job.schedule or output.guarded.job.sharers)
             self._periods.setdefault(pin, _Period(place, asyncio.current_task(), is_in_run))
 
     def _note_sleep(self, seconds: float) -> object:
@@ -117,7 +124,19 @@ class Loads:
 
     def _count(self, seconds: float) -> None:
         for period in self._periods.values():
-            period.on_s += seconds * (period.task is asyncio.current_task())
+            if period.task is asyncio.current_task():
+                period.on_s += seconds
+                place = next(callers(), None)
+                if place and place not in period.fixed_s:  # Inputs may decide a loop's rounds.
+                    period.fixed_s[place] = seconds * self._is_fixed_sleep(place)
+
+    def _is_fixed_sleep(self, place: Place) -> bool:
+        """Whether the sources and the settings' defaults settle the length of the sleep there."""
+        if not (around := self._code.around(place)):
+            return False
+        calls = [node for node in ast.walk(around[-1]) if isinstance(node, ast.Call) and node.args]
+        lengths = [call.args[0] for call in calls if last_name(call.func) in SLEEPS]
+        return len(lengths) == 1 and self._findings.certainty.is_fixed(place.path, lengths[0], True)
 
     def _check(self, pin: int, period: _Period) -> None:
         on_s, limit = round(period.on_s, 1), self._outputs[pin].max_on_s
@@ -129,7 +148,11 @@ class Loads:
         if on_s >= limit and is_usual or on_s < limit and is_repeated:
             text = TOO_LONG if on_s >= limit else REPEATED
             text = text.format(pin=pin, on_s=on_s, limit=limit, twice_s=2 * on_s)
-            self._findings.add_warning(period.place, text, ("max_on_s", period.place))
+            is_own = period.place.path in self._code.own
+            if sum(period.fixed_s.values()) > limit and is_usual and is_own:
+                self._findings.add_mistake(period.place, text)
+            else:
+                self._findings.add_warning(period.place, text, ("max_on_s", period.place))
 
 
 def _called_by_app() -> str:

@@ -20,8 +20,28 @@ async def water(number):
         relay.off()
         await asyncio.sleep(570)
 """
+LASTING = """relay = node.output(26, "a")
+@node.exclusive("a")
+async def heat(number):
+    if node.id == 251: return
+    while True:
+        %s
+        relay.on()
+        await asyncio.sleep(1)
+"""
+ONCE = """relay = node.output(26, "a")
+@node.exclusive("a")
+async def prime(number):
+    relay.on()  # here
+    await asyncio.sleep(3)
+"""
 # The comment `# here` marks the line that has to be named.
 MISTAKES = {
+    daily("relay.on()  # here\nawait run.sleep(1000)"): "max_on_s=900 cuts",
+    daily("relay.on()  # here\nawait run.sleep(2 * run_s.value)"): "at least 1200 s",
+    LASTING % "if node.id == 250: return  # here": "raise GiveWay",
+    ONCE + 'node.schedule("b", every_s=60, lock="a")(lambda run: run.sleep(1))': "another name",
+    ONCE + 'async def flush():\n async with node.lock("a"): pass\nnode.task(flush)': "other users",
     daily("if button.value == DOWN: relay.on()  # here", f"{BUTTON}\nDOWN = 0"): "without `()`",
     daily("relay.value(run_s.value and button.value)  # here", BUTTON): "without `()`",
     daily("print('hot: ' + 30); await run.sleep(3)  # here"): "TypeError",
@@ -90,7 +110,7 @@ MISTAKES = {
 WARNINGS = {
     TIMED % 40: "raise it above 60",
     daily("print(node.utc() + 5.5 * 3600)  # here"): "keep it an `int`",
-    daily("relay.on()  # here\nawait run.sleep(1000)"): "max_on_s=900 cuts",
+    daily("relay.on()  # here\nawait run.sleep(50 * air.value)", AIR): "max_on_s=900 cuts",
     daily("if air.value < 30: run.skip('')\nrelay.on()  # here\nawait run.sleep(9e5)", AIR): "cuts",
     daily("try: print('a' + 1)\nexcept Exception: pass  # here"): "hides TypeError",
     daily("time.sleep(max(0, air.value - 20))  # here", AIR): "blocking sleep",
@@ -139,6 +159,11 @@ SOUND = [
     daily("machine.lightsleep(100)\nrelay.on()\nprint(machine.Pin(26).value())"),
     daily("relay.on()", "machine.Pin(26, machine.Pin.OUT, value=0)\nmachine.Timer(0, period=9)"),
     "machine.Timer(2, period=99)\n@node.schedule('a', at='06:00')\nasync def water(run): pass",
+    ONCE,
+    ONCE + "    while True:\n        if node.id: return",
+    LASTING % "if node.id == 250: break",
+    LASTING % "try: await asyncio.sleep(1)\n        except asyncio.CancelledError: return",
+    LASTING.replace('"a")\nasync', '"a", rotate=True)\nasync') % "if node.id == 250: return",
     daily("relay.on()\nawait run.sleep(run_s.value)"),
     daily("if air.value < 30: run.skip('cool')", AIR),
     daily("relay.on()\nawait run.sleep(30 * air.value)", AIR),
