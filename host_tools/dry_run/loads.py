@@ -149,7 +149,7 @@ class Loads:
             text = TOO_LONG if on_s >= limit else REPEATED
             text = text.format(pin=pin, on_s=on_s, limit=limit, twice_s=2 * on_s)
             is_own = period.place.path in self._code.own
-            if sum(period.fixed_s.values()) > limit and is_usual and is_own:
+            if sum(period.fixed_s.values()) > limit and self._findings.reports_doubts and is_own:
                 self._findings.add_mistake(period.place, text)
             else:
                 self._findings.add_warning(period.place, text, ("max_on_s", period.place))

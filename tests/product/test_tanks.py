@@ -99,6 +99,19 @@ def test_a_full_store_without_the_holds_takes_the_stop():
         assert tank.floods() == 2 and ("job pump", "overrun") in tank.verdict().problems
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("type", ["schedule", "shared"])
+def test_the_run_that_stops_its_job_counts_as_cut(type):
+    with Tank(1, type, (1, 1)) as tank, tank.computer.client() as client:
+        tank.is_stuck = True
+        tank.start()
+        tank.run(120)
+
+        started = [run.result for run in client.job_history(tank.job) if run.board]
+        assert started == ["cut", "cut"]
+        assert "pin 26" in next(job.reason for job in client.jobs() if job.name == tank.job)
+
+
 def test_the_leader_knows_the_size_of_each_record():
     assert {prefix + b"/": size for prefix, size in vetoes.SIZES.items()} == {
         ledger.PREFIX: ledger.SIZE, ledger.MEMORY_PREFIX: ledger.MEMORY_SIZE,

@@ -119,7 +119,7 @@ class Limits:
                     self._carried_ms = 1000 * stored_s
                 known, has_read, self._has_ended = value, True, False
                 on_s = self._on_ms() // 1000
-                if not 0 <= on_s - stored_s < step_s:
+                if not (value and 0 <= on_s - stored_s < step_s):  # It reserves the key early.
                     stored_s = max(stored_s, on_s)  # The outcome of the write may stay unknown.
                     await job.swap(key, value, padded((1, on_s, job.node.id), ON_SIZE))
             except ClusterError as e:  # In a full store, each board counts by itself.

@@ -78,7 +78,8 @@ def _has_row(job: "Job") -> bool:
     """Whether its `new_row` is ready to be stored."""
     if job.new_row == (0, 0) and job.schedule:
         return not job.run and job.schedule.record.result == "done"
-    return bool(job.new_row)
+    # The run that has overrun is recorded first, or it would count as stopped on request.
+    return bool(job.new_row) and not (job.new_row[1] and job.schedule and job.schedule.view.run)
 
 
 async def _review_lock(job: "Job") -> int:

@@ -33,7 +33,7 @@ async def current_record(handle: "Control") -> Record:
         holds = fields_in(await handle.read_key(hold_key(handle.key), began), NO_HOLDS)
         _require_started(handle, holds)
         record.paused_s = max(holds[OWNER_S], holds[APP_S])  # type: ignore[index]
-    elif record.result in ("cut", "running"):  # During the rest, no holder copies a stop to it.
+    elif record.result == "cut":  # During the rest, no holder copies a stop to it.
         owner_s = (await _holds(handle, handle.key))[OWNER_S]
         record.paused_s = owner_s if owner_s >= STOPPED_S else record.paused_s
     return record

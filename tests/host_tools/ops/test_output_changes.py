@@ -113,3 +113,33 @@ def test_a_board_without_its_app_is_checked_by_its_recorded_levels(tmp_path, mar
         with pytest.raises(DeployError, match=words):
             check(False)
     check(bool(words))
+
+
+@pytest.mark.parametrize(
+    "options, status, is_named",
+    [
+        ("max_on_s=9", {"outputs": [PUMP]}, True),
+        ("max_on_s=9", {}, True),
+        ("max_on_s=9", {"outputs": [PUMP], "stops": [26]}, False),
+        ("max_on_s=9, stop_on_overrun=False", {"outputs": [PUMP]}, False),
+        ("min_off_s=9", {"outputs": [PUMP]}, False),
+    ],
+)
+def test_an_output_that_newly_stops_its_job_is_named_first(
+    tmp_path, monkeypatch, options, status, is_named
+):
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps" / "pump.py").write_text(f"node.output(26, 'pump', {options})\n")
+    told = []
+    monkeypatch.setattr(output_survey, "_statuses", lambda described, members: {1: Status(status)})
+    monkeypatch.setattr(output_survey, "_holders", lambda described: {})
+    monkeypatch.setattr(Rollout, "_run_nodes", lambda *args: told.append("rollout") or [])
+    nodes = {1: Member(1, "auto", 1, 2, "02:00:00:00:00:01", "esp32_generic")}
+    described = Cluster(tmp_path / "cluster.toml", "home", nodes, app={"name": "pump"})
+
+    Rollout(described, Secrets(KEYS, None), None, True, True, print, warn=told.append).run(
+        nodes, []
+    )
+
+    named = ["pin 26" in line and "stop_on_overrun=False" in line for line in told[:-1]]
+    assert named == [True] * is_named and told[-1] == "rollout"

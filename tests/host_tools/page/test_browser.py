@@ -141,6 +141,13 @@ def test_a_job_is_not_called_abandoned_before_all_boards_have_replied(browser, b
     Owner(browser).sees("#jobs", "Still asking the boards")
 
 
+def test_a_stop_after_overruns_names_its_pin_and_can_be_ended(browser, board):
+    board.state = [*STATE, ["exclusive", "heat", {"paused_s": None, "overrun_pin": 26}]]
+
+    Owner(browser).sees("#jobs", "Pin 26 was on for longer than its safety limit, twice in a row.")
+    Owner(browser).sees("#jobs", "End the stop")
+
+
 def test_boards_that_swap_their_addresses_are_found_again(browser, board):
     with served() as other:
         boards = [[1, "127.0.0.1", board.server_port], [2, "127.0.0.1", other.server_port]]
