@@ -24,6 +24,15 @@ def for_write(client: Client, key: str, value: bytes) -> str:
     return "" if key in declared else _misspelled(key, declared) or _text(key, value)
 
 
+def require_same_type(client: Client, key: str, value: bytes) -> None:
+    """Raises ValueError if such a text would replace a number or a truth value."""
+    if (text := _text(key, value)) and for_write(client, key, value):
+        old = client.get(key)
+        if old is not None and isinstance(shared.decoded(old), int | float):
+            quoted = f"'\"{value.decode()}\"'"
+            raise ValueError(f"{key} holds {old.decode()}, and {text}; if it is, write {quoted}")
+
+
 def _misspelled(key: str, declared: list[str]) -> str:
     names = {one.partition("/")[2].lower(): one for one in declared}
     similar = difflib.get_close_matches(key.partition("/")[2].lower(), names, 1, 0.8)

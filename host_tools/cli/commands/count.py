@@ -16,14 +16,14 @@ from host_tools.cli.options import TakesValues, cluster_option, timeout_option
 def count(key: str, delta: int, cluster_file: Path, timeout: float) -> None:
     """Add DELTA, or 1, to the number at KEY, and print the sum.
 
-    DELTA may be negative. A missing key counts as 0. A key that expires becomes permanent, with a
-    warning.
+    DELTA may be negative. A missing key counts as 0. A key that expires is refused, since a count
+    would make it permanent.
     """
     with connected(cluster_file, timeout) as client:
-        ttl_s = client.ttls(key).get(key)
+        if ttl_s := client.ttls(key).get(key):
+            raise ValueError(
+                f"{key} expires, and a count would make it permanent: `raftctl put` the new "
+                f"number, with --ttl {ttl_s} if it should still expire"
+            )
         with about(key):
             click.echo(client.add(key, delta))
-    if ttl_s:
-        click.echo(
-            f"warning: {key} no longer expires: `raftctl put` it again with --ttl {ttl_s}", err=True
-        )

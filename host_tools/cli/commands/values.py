@@ -72,6 +72,7 @@ def put(key: str, value: str, ttl: int | None, cluster_file: Path, timeout: floa
     """
     with connected(cluster_file, timeout) as client:
         data = value_bytes(value)
+        text_warnings.require_same_type(client, key, data)
         client.put(key, data, ttl)
         _warn(text_warnings.for_write(client, key, data))
 
@@ -276,6 +277,7 @@ def cas(
     expected = None if absent else value_bytes(values[0])
     with connected(cluster_file, timeout) as client:
         new = value_bytes(values[-1])
+        text_warnings.require_same_type(client, key, new)
         stored = client.cas(key, expected, new)
         warning = text_warnings.for_write(client, key, new)
     if not stored:

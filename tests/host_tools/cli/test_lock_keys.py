@@ -1,4 +1,4 @@
-"""`raftctl delete` of a lock's key."""
+"""Commands that would harm a load: deleting a lock, and a text in place of a truth value."""
 
 import pytest
 from click.testing import CliRunner
@@ -42,3 +42,11 @@ def test_any_other_key_goes_without_a_word(run, key):
     result = run(f"delete {key}")
 
     assert (result.exit_code, result.stderr, run(f"get {key}").exit_code) == (0, "", 1)
+
+
+def test_a_text_that_an_app_would_misread_replaces_no_truth_value(run):
+    run("put lamps/porch true")
+
+    assert "write false" in run("put lamps/porch off").stderr
+    assert run("get lamps/porch").stdout == "true\n"
+    assert run('put lamps/porch "off"').exit_code == 0
