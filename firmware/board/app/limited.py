@@ -27,6 +27,7 @@ class Limits:
     def __init__(self, node, output) -> None:
         self._output = output
         self._user = output.job  # the job that has it on, or had it on last
+        self._own_row = 1 + len(output.job.outputs)  # It is about to join those.
         self._switched_at = ticks_ms()
         self._taking = None  # the last that this board has had
         self._is_resting = self._is_wanted = False
@@ -56,15 +57,12 @@ class Limits:
             # An on-time is regular unless a lost lock, a pause or an overrun has ended it.
             user = self._user
             if self._output.taking.left_ms() > 0 and user.taking.left_ms() > 0:
-                if self._row() == self._own_row():
+                if self._row() == self._own_row:
                     user.new_row = 0, 0
 
     def _row(self) -> int:
         user = self._user
         return user.new_row and user.new_row[0] or user.holds[OWNER_SERIAL] // SERIALS
-
-    def _own_row(self) -> int:
-        return 1 + self._output.job.outputs.index(self._output)
 
     def note_release(self) -> None:
         """An app that gives the lock up ends the count, even if the output was never on here."""
@@ -89,7 +87,7 @@ class Limits:
             left_ms = min(left_ms, output.max_on_ms - on_ms)
         if left_ms <= 0:  # the load then rests until the lock has expired
             if output.stops_job and output.taking.left_ms() > 0:
-                self._user.new_row = self._own_row(), self._row() and STOPPED_S + output.number
+                self._user.new_row = self._own_row, self._row() and STOPPED_S + output.number
             output.taking.abandon("pin %d was on for longer than max_on_s" % output.number)
         return left_ms
 

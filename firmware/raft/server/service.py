@@ -22,7 +22,7 @@ from raft.interpreter import (
     WAKES_LATE,
     ticks_diff,
 )
-from raft.kv import ADD, CAS, GET, MAX_KEY, PUT, value_at
+from raft.kv import GET, MAX_KEY
 from raft.limits import (
     CLIENT_CODE_BYTES,
     LAST_INDEX,
@@ -33,7 +33,6 @@ from raft.limits import (
 from raft.refusals import Busy, Full, HandingOver, NotLeader, Refused, TooLong
 from raft.server.memory import drop_history_for, has_room_for_status, make_room
 from raft.server.request import IN_DOUBT, UNPROPOSED, Request
-from raft.values.blobs import size_of
 from raft.wakeup import wake_all
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
@@ -64,7 +63,6 @@ MAX_MEMORY_ERRORS = 200
 _GET = bytes((0, GET))  # how a query for a key's value begins
 _MAX_GET = 2 + MAX_KEY
 _IN_EXPIRING = 9  # where the store's command begins in one for fsm/expiry.py
-_RECORDS = b"_job_hol_las_ste_aga_run_on/"  # how the keys of a job's records begin
 _STATUS = {
     NotLeader: messages.NOT_LEADER,
     Busy: messages.BUSY,
@@ -424,30 +422,16 @@ class Service:
 
     def check(self, payload: "Buffer") -> None:
         """Raises Refused at the log's last index, and for a write that would break a job."""
-        is_suspect, kv, at = self._core.log.last >= LAST_INDEX, self.node.own_kv, 0
-        jobs = getattr(self.node, "known_jobs", None) or ()
-        if (kv.locks or jobs) and payload:
-            at = _IN_EXPIRING if payload[0] else 1
-            if (
-                len(payload) > at + 1
-                and payload[at] in (PUT, CAS, ADD)
-                and payload[at + 1] <= MAX_KEY
-            ):
-                head = bytes(payload[at + 1 : at + 2 + payload[at + 1]])
-                if head[1:2] == b"_" and head[1:5] in _RECORDS:
-                    # The boards' own writes keep a record's size, and begin with "[" or a format.
-                    start = at + value_at(memoryview(payload)[at:])
-                    is_resized = len(head) + len(payload) - start != size_of(kv.record(head) or b"")
-                    is_suspect |= (
-                        at > 1 or is_resized or bytes(payload[start : start + 1]) not in b"[\1"
-                    )
-                elif head[1:] in jobs or kv.record(bytes((len(head) + 5,)) + b"_hold/" + head[1:]):
-                    is_suspect = True
-                is_suspect |= head in kv.locks
+        node, at = self.node, _IN_EXPIRING if payload and payload[0] else 1
+        is_suspect = self._core.log.last >= LAST_INDEX
+        if node.own_kv.locks or getattr(node, "known_jobs", None):
+            from raft.values.counters import may_break_job
+
+            is_suspect |= may_break_job(node, memoryview(payload)[at:], at > 1)
         if is_suspect:
             from raft.server.vetoes import check
 
-            check(self.node, payload, at)
+            check(node, payload, at)
 
     def refuse(self, request: Request, error: Refused) -> None:
         status, why = _STATUS[type(error)], b""

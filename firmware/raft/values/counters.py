@@ -14,11 +14,18 @@ A setting can look like a lock, so the store also remembers which keys are locks
 import struct
 
 from raft.interpreter import SMALL_HEAP
-from raft.values.records import ADD, BROKEN, LOCK, NO_TABLE, TABLE, head_in, records_in
+from raft.kv import value_at
+from raft.values.blobs import size_of
+from raft.values.records import ADD, BROKEN, DELETE, LOCK, NO_TABLE, TABLE, head_in, records_in
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.node import Node
 
 _MAX_DIGITS = 19  # of a number of 64 bits
 _LOCK_DIGITS = 9  # of numbers and times that stay small integers on a 32-bit MicroPython
 _LIMIT = 1 << 63
+_RECORDS = b"_job_hol_las_ste_aga_run_on/"  # how the keys of a job's records begin
 _NO = b"\0"
 _YES = b"\1"
 
@@ -44,6 +51,21 @@ def mark_lock(kv, head: bytes) -> None:
         kv.locks[head] = parsed[2]
         if not SMALL_HEAP:
             kv.lock_order.add(head[1:])
+
+
+def may_break_job(node: "Node", command: memoryview, expires: bool) -> bool:
+    """Whether a leader should load raft/server/vetoes.py to judge that command of the store."""
+    at = value_at(command)
+    if not at or command[0] > ADD or command[0] == DELETE:
+        return False
+    kv, head = node.own_kv, bytes(command[1 : 2 + command[1]])
+    if head in kv.locks or head[1:] in (getattr(node, "known_jobs", None) or ()):
+        return True
+    if head[1:5] not in _RECORDS or head[1:2] != b"_":
+        return bool(kv.record(bytes((len(head) + 5,)) + b"_hold/" + head[1:]))
+    # The boards' own writes keep a record's size, and begin with "[" or the history's format.
+    is_resized = len(head) + len(command) - at != size_of(kv.record(head) or b"")
+    return expires or is_resized or bytes(command[at : at + 1]) not in b"[\1"
 
 
 def with_locks_last(buckets: list, locks: dict, table):
