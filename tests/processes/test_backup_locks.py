@@ -159,7 +159,7 @@ def test_an_export_marks_all_locks_of_its_prefix_and_no_former_ones(
 
     def change(key: bytes) -> None:
         if key == min(names):
-            desk.client.unlock("a/former", "script")
+            desk.client.delete("a/former")
             desk.client.put("a/former", "text")
             desk.client.lock("a/late", "script", 600)
 

@@ -13,7 +13,7 @@ import pytest
 
 from host_tools.cli.commands.lock import BUSY, LOST, NOT_FOUND, NOT_STARTED
 from host_tools.cli.options import NOT_COMMITTED, NOT_POSSIBLE
-from host_tools.client import Client
+from host_tools.client import Client, Refused
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from tests.support.clusters import free_cluster, give_key
@@ -169,7 +169,7 @@ def test_each_reason_not_to_start_has_its_status(words, client, name, tmp_path):
     assert client.lock(name, "other", 600)[0] == 2
     assert refused("--wait", "0", "--", "echo") == BUSY
     assert refused("--wait", "0.2", "--", "echo") == BUSY
-    client.unlock(name, "other")
+    client.delete(name)
     client.put(name, "no lock")
     assert refused("--", "echo") == NOT_POSSIBLE
     assert client.get(name) == b"no lock"
@@ -230,8 +230,10 @@ def test_the_command_is_killed_if_the_key_is_overwritten(start, client, name):
     holder = start(STUBBORN, *SHORT_TTL)
     ids = printed_ids(holder)
 
-    while not client.cas(name, None, "no lock"):  # a held lock takes no write
+    while client.get(name) != b"no lock":
         client.delete(name)
+        with suppress(Refused):  # A renewal may have made it a lock again.
+            client.put(name, "no lock")
 
     assert holder.wait() == LOST and not running(ids)
     assert holder.lines[-1].endswith("not a lock")

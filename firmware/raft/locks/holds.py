@@ -127,8 +127,12 @@ def _note(job: "Job", value: "bytes | None") -> None:
         ends[field] = end_s if _is_renewed(job.holds, holds, field) else min(ends[field], end_s)
         if 0 < left_s < FOR_EVER_S:
             job.review_at_s = min(job.review_at_s, ends[field] - max(0, left_s - CHECKPOINT_S))
-    if job.state == "failed" and job.holds[OWNER_S] >= STOPPED_S > holds[OWNER_S]:
-        job.start_over()  # The owner has ended the stop, and with it the failure.
+    if holds[OWNER_S] >= STOPPED_S:
+        job.overrun_pin = holds[OWNER_S] - STOPPED_S
+    elif job.overrun_pin is not None:
+        job.overrun_pin = None
+        if job.state == "failed":
+            job.start_over()  # The owner has ended the stop, and with it the failure.
     # Most jobs are never held, and share one tuple of zeros.
     job.hold_value, job.holds = value, NO_HOLDS if tuple(holds) == NO_HOLDS else holds
     job.hold_ends = ends if any(holds[OWNER_S : SERIES_S + 1]) else NO_HOLDS

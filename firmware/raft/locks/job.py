@@ -92,6 +92,7 @@ class Job:
     holds = hold_ends = NO_HOLDS
     hold_value: "bytes | None" = None
     paused_s = review_at_s = 0
+    overrun_pin: "int | None" = None  # whose overruns have stopped it
     new_row: tuple = ()  # (row, pause) from board/app/limited.py, until holds.py has stored them
     skipped_ms = 0  # that a simulation has jumped over
     _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire

@@ -1,7 +1,5 @@
 """What a board's status says of its jobs (locks/job.py). A node loads this with its status."""
 
-from raft.locks.hold_format import STOPPED_S
-
 FAILED_MS = 3600000  # for which a failure shows, since no other board need ever hold the job
 
 
@@ -11,8 +9,8 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
     troubles = [(key.decode(), _trouble(jobs[key], now_ms)) for key in jobs]
     troubles = [one for one in troubles if one[1]]
     for key, job in jobs.items():
-        if job.paused_s >= STOPPED_S:
-            troubles.append((key.decode(), "overrun %d" % (job.paused_s - STOPPED_S)))
+        if job.overrun_pin is not None:
+            troubles.append((key.decode(), "overrun %d" % job.overrun_pin))
     if troubles:
         found["troubles"] = troubles
     active = {key.decode(): _activity(jobs[key]) for key in jobs if jobs[key].state == "running"}

@@ -22,7 +22,7 @@ from raft.interpreter import (
     WAKES_LATE,
     ticks_diff,
 )
-from raft.kv import GET, MAX_KEY
+from raft.kv import GET, MAX_KEY, value_at
 from raft.limits import (
     CLIENT_CODE_BYTES,
     LAST_INDEX,
@@ -427,7 +427,8 @@ class Service:
         if node.own_kv.locks or getattr(node, "known_jobs", None):
             from raft.values.counters import may_break_job
 
-            is_suspect |= may_break_job(node, memoryview(payload)[at:], at > 1)
+            command = memoryview(payload)[at:]
+            is_suspect |= may_break_job(node, command, value_at(command), at > 1)
         if is_suspect:
             from raft.server.vetoes import check
 

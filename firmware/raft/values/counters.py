@@ -14,7 +14,6 @@ A setting can look like a lock, so the store also remembers which keys are locks
 import struct
 
 from raft.interpreter import SMALL_HEAP
-from raft.kv import value_at
 from raft.values.blobs import size_of
 from raft.values.records import ADD, BROKEN, DELETE, LOCK, NO_TABLE, TABLE, head_in, records_in
 
@@ -53,9 +52,11 @@ def mark_lock(kv, head: bytes) -> None:
             kv.lock_order.add(head[1:])
 
 
-def may_break_job(node: "Node", command: memoryview, expires: bool) -> bool:
-    """Whether a leader should load raft/server/vetoes.py to judge that command of the store."""
-    at = value_at(command)
+def may_break_job(node: "Node", command: memoryview, at: int, expires: bool) -> bool:
+    """Whether a leader should load raft/server/vetoes.py to judge that command of the store.
+
+    at: where its value begins, or 0 if it is malformed.
+    """
     if not at or command[0] > ADD or command[0] == DELETE:
         return False
     kv, head = node.own_kv, bytes(command[1 : 2 + command[1]])
