@@ -48,9 +48,8 @@ def summaries(
             )  # fmt: skip
             jobs[name].append(job)
     for name, boards in sorted(jobs.items()):
-        troubles = [one.trouble.split() for one in schedules.reports_of(seen, name).values()]
-        if pins := [words[1] for words in troubles if words[:1] == ["overrun"]]:
-            yield stop(name, int(pins[0]))
+        if (pin := stopping_pin(seen, name)) is not None:
+            yield stop(name, pin)
             continue
         what, remedy = _summary(boards, name in free)
         if holder := (busy_holders or {}).get(name):
@@ -66,6 +65,12 @@ def summaries(
             what += f"; {pause_words(schedules.pause_left_s(paused_s))}"
         type_ = "failed" if any(job.state == "failed" for job in boards) else "no_holder"
         yield Trouble(f"job {name}", what, remedy, type_ if remedy else "")
+
+
+def stopping_pin(statuses: Statuses, name: str) -> int | None:
+    """The pin whose overruns have stopped that job, if any board reports one."""
+    troubles = [one.trouble.split() for one in schedules.reports_of(statuses, name).values()]
+    return next((int(words[1]) for words in troubles if words[:1] == ["overrun"]), None)
 
 
 def stop(name: str, pin: int) -> Trouble:

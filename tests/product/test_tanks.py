@@ -115,7 +115,7 @@ def test_the_run_that_stops_its_job_counts_as_cut(type):
 def test_the_leader_knows_the_size_of_each_record():
     assert {prefix + b"/": size for prefix, size in vetoes.SIZES.items()} == {
         ledger.PREFIX: ledger.SIZE, ledger.MEMORY_PREFIX: ledger.MEMORY_SIZE,
-        ledger.PLACE_PREFIX: ledger.PLACE_SIZE, ledger.AGAIN_PREFIX: ledger.AGAIN_SIZE,
+        ledger.PLACE_PREFIX: ledger.PLACE_SIZE, ledger.AGAIN_PREFIX: 16,  # of its format 1
         hold_format.PREFIX: hold_format.SIZE, hold_format.ON_PREFIX: hold_format.ON_SIZE,
         history.PREFIX: history.SIZE,
     }  # fmt: skip

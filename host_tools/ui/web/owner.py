@@ -11,6 +11,7 @@ from typing import Any
 from host_tools.client import Client, ClusterError, NotCommitted, schedules, settings
 from host_tools.client.status import Status, Statuses
 from host_tools.ops import survey
+from host_tools.ops.jobs import stopping_pin
 from host_tools.raftlib import setting_rules
 
 Row = list[Any]
@@ -66,6 +67,9 @@ class Owner:
                 self._read_at = time.monotonic()
         jobs = [j for j in found.jobs if schedules.record(records.get(schedules.key_of(j.name)))]
         idle = {job.name for job in jobs if job.result != schedules.RUNNING}
+        exclusive = [
+            _exclusive(j.name, found.holds.get(j.name)) for j in found.jobs if not j.is_schedule
+        ]
         age_s = NEVER_S if self._read_at is None else time.monotonic() - self._read_at
         text = f"{found.verdict.text} {self._advice()}".rstrip()
         return [
@@ -73,8 +77,7 @@ class Owner:
             ["verdict", dataclasses.asdict(found.verdict) | {"text": text}, 0],
             *self._readings,
             *self._settings,
-            *map(_job, jobs),
-            *(_exclusive(j.name, found.holds.get(j.name)) for j in found.jobs if not j.is_schedule),
+            *(_with_stop(row, found.boards) for row in (*map(_job, jobs), *exclusive)),
             *(self._board(board, status, idle) for board, status in everyone.items()),
             *(
                 ["other", one.id, *_absence(one.sleeps, one.id in busy)]
@@ -119,6 +122,12 @@ def _run(run: schedules.Run) -> Row:
 def _exclusive(name: str, holds: list[int] | None) -> Row:
     paused_s = schedules.held_s(holds)
     return ["exclusive", name, {"paused_s": schedules.pause_left_s(paused_s)}]
+
+
+def _with_stop(row: Row, statuses: Statuses) -> Row:
+    type_, name, state = row
+    pin = stopping_pin(statuses, name)
+    return row if pin is None else [type_, name, state | {"paused_s": None, "overrun_pin": pin}]
 
 
 def _settings(client: Client, statuses: Statuses) -> Iterator[Row]:

@@ -66,6 +66,7 @@ CASES = {
     },
 }
 RECORDS = {type_: record(type_) for type_ in ("failed", "cut", "missed")}
+RECORDS["overrun"] = record("cut")
 RECORDS |= {type_: record("done", type_) for type_ in ("time", "setting", "overdue")}
 
 
@@ -135,6 +136,16 @@ def test_all_tools_agree(tmp_path, monkeypatch, type_):
     assert remedy and (remedy in status.output or type_ in ("unreachable", "no_leader"))
     if not subject.startswith(("node", "cluster")):
         assert remedy in run(file, "jobs").stdout
+
+
+def test_the_view_shows_the_pin_that_has_stopped_a_job(tmp_path, monkeypatch):
+    file = free_cluster(tmp_path / "cluster.toml", 3).path
+    stage(monkeypatch, "overrun")
+
+    with closing(Owner(file, lambda board: None, lambda: "")) as owner:
+        (state,) = [row[2] for row in owner.reply("state", "", "") if row[1] == "pump"]
+
+    assert (state["overrun_pin"], state["paused_s"]) == (26, None)
 
 
 def test_doctor_mentions_no_boards_when_it_checks_only_local_nodes(tmp_path, monkeypatch):
