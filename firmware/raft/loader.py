@@ -48,7 +48,7 @@ BEFORE_RUN = (
 )
 
 ON_DEMAND = (
-    "board.app.probation board.app.scale "
+    "board.app.failed_load board.app.probation board.app.scale "
     "board.levels board.logs board.versions board.ota.acceptance board.ota.excuses "
     "board.ota.facts board.ota.orders board.ota.reuse board.ota.trial board.ota.update "
     "board.radio.channels board.radio.heal board.radio.retry board.radio.roaming "
@@ -67,6 +67,7 @@ ON_DEMAND = (
     "raft.daytime.readings raft.daytime.sntp_query raft.daytime.spelling "
     "raft.locks.backoff raft.locks.holds "
     "raft.schedules.control raft.schedules.declare raft.schedules.history "
+    "raft.schedules.losses raft.schedules.rests "
     "raft.schedules.recorder raft.schedules.replay raft.schedules.slack "
     "raft.schedules.commands raft.schedules.due raft.schedules.leads raft.schedules.transitions "
     "raft.remote.agent raft.report.app_fields raft.report.node_fields raft.report.pages "

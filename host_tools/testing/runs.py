@@ -164,10 +164,10 @@ class Runs:
             result = CUT
             try:
                 await function(argument)
-                is_whole = argument.state == run.RUNNING or _is_complete(argument, run.REPLAYING)
-                is_whole = is_whole and not argument.shortfall
+                is_whole = argument.state != run.ENDED and not argument.shortfall
+                is_whole = is_whole and (not argument.replay or argument.replay.is_complete())
                 if argument.taking.state == lock.HELD and is_whole:
-                    result = DONE
+                    result = RUNNING if argument.doubts else DONE
             except Exception as e:
                 is_cut = isinstance(e, lock.LockLost | jobs.GiveWay) or argument.state == run.ENDED
                 result = CUT if is_cut else FAILED
@@ -176,6 +176,8 @@ class Runs:
                 call.is_over = True
                 if argument.short_result in (SKIPPED, STOPPED):
                     result = FAILED if argument.error else argument.short_result
+                elif argument.detour:
+                    result = FAILED
                 call.run.seconds += (boot.loop.now() - start_ms) / 1000
                 if call.run.result != DONE:
                     call.run.result = result
@@ -186,6 +188,8 @@ class Runs:
         """List the runs that only a record shows: those whose function was never called."""
         for one in self.schedules.values():
             one.read_record()
+            if one.calls and (last := one.calls[-1]).is_over and last.run.result == RUNNING:
+                last.run.result = last.argument.result or RUNNING * last.argument.has_locks() or CUT
             missed = min(one.record.missed - one.missed, MAX_MISSED)
             self.listed += [Run(one.name, None, self._date(), MISSED) for _ in range(missed)]
             one.missed = one.record.missed
@@ -217,8 +221,3 @@ class Runs:
         now_s, is_requested = schedule.now_s(), schedule.is_requested
         schedule.calls.append(Call(run, board, argument, schedule.record, now_s, is_requested))
         return schedule.calls[-1]
-
-
-def _is_complete(run: Any, replaying: int) -> bool:
-    """Whether a takeover has skipped only the end of a step that had begun."""
-    return bool(run.state == replaying and run.replay and run.replay.is_complete())

@@ -10,6 +10,7 @@ How each of the seven rules of manual/schedules.md is kept:
 3. A run books its progress ahead, and records its step with a checksum of the outputs so far.
    `replay.py` brings the function back there, and `leads.py` keeps account of the lead times.
 4. Whatever costs an output its time gives the run a *shortfall*, and such a run ends as `cut`.
+   `losses.py` judges what takeovers have cost, and carries a shortfall to the next board.
 5. A schedule takes a shared lock only if its record has waited longest. All boards read the same
    records, so no queue is stored.
 6. A board reads the holds after it has been granted a lock, and then each second.

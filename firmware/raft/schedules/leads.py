@@ -6,6 +6,11 @@ off, so that output has to wait until they have been on for that long again.
 
 A marked lead time is repeated in addition. An unmarked one is taken from the time that the run has
 left, but only the first, of one output and up to MAX_UNMARKED_MS. Any other would be a guess.
+
+A marked step leads its *followers*: the outputs that go on next. One of its own outputs that goes
+off for them, and that no other output replaces, is a *primer*. The step is then repeated with it
+for as long as a follower stays on. A zone is finished once its followers are off, or once another
+valve has taken its place.
 """
 
 MAX_UNMARKED_MS = 30000
@@ -17,7 +22,12 @@ class Lead:
     """pins: that lead. allowed: what may be on meanwhile. owed_ms: how long they still have to."""
 
     owed_ms = length_ms = 0
+    followers = primers = 0  # of a marked one
+    gap_ms = 0  # for which other outputs have gone on without its primers and without a follower
+    overlap_ms = 0  # for which it has stayed on beside its followers
     is_followed = False
+    can_prime = True
+    is_unclear = False  # Its followers have a marked step too, so the two may just be zones.
 
     def __init__(self, pins: int, allowed: int, is_marked: bool) -> None:
         self.pins, self.allowed, self.is_marked = pins, allowed, is_marked
@@ -41,6 +51,11 @@ class Leads:
             self._open(mask, repeat)
         if self._current:
             self._current.length_ms += length_ms
+        for lead in self._leads:
+            if lead.primers and mask and not lead.followers:
+                lead.gap_ms += length_ms
+            elif lead.followers and not lead.primers:
+                lead.overlap_ms += length_ms
 
     def owe(self, ms: int) -> None:
         """That much of the present step has passed without all of its outputs."""
@@ -58,19 +73,19 @@ class Leads:
         """The lead time that has to pass before all of those outputs may be on, or None."""
         for lead in self._leads:
             is_repeated = lead.is_marked and lead is not self._current
-            if lead.owed_ms > 0 and lead.pins & mask and (is_repeated or mask & ~lead.allowed):
+            needs = lead.followers if lead.primers else lead.pins
+            if lead.owed_ms > 0 and needs & mask and (is_repeated or mask & ~lead.allowed):
                 return lead
         return None
 
-    def ends_short(self, mask: int) -> bool:
-        """Whether those outputs would replace a marked lead time that is still owed."""
-        lead = self._current
-        return bool(mask and lead and lead.is_marked and lead.owed_ms > 0 and not lead.pins & mask)
+    def primings(self) -> list:
+        """The lead times with primers that the present step is owed."""
+        return [one for one in self._leads if one.primers and one.followers and one.owed_ms > 0]
 
     def obstacle(self) -> str:
         """Why the run can't go on with the present step, or ""."""
         for lead in self._leads:
-            if not lead.allowed:
+            if not lead.allowed or lead.primers and lead.is_unclear and lead.owed_ms > 0:
                 return CHANGED
             is_possible = lead.is_marked or lead.is_alone and lead.length_ms <= MAX_UNMARKED_MS
             if self._mask & ~lead.allowed and not is_possible:
@@ -80,6 +95,8 @@ class Leads:
     def _close(self, mask: int, repeat: "bool | None") -> None:
         """The outputs have changed to that mask."""
         for lead in self._leads:
+            if lead.is_marked and self._primes(lead, mask, repeat):
+                continue
             if lead.is_marked:
                 self._narrow(lead, mask)
             elif not lead.is_followed:
@@ -90,6 +107,26 @@ class Leads:
                 lead.is_followed = bool(mask & ~lead.allowed)
             lead.pins &= mask
         self._leads = [lead for lead in self._leads if lead.pins and lead.owed_ms > 0]
+
+    def _primes(self, lead: Lead, mask: int, repeat: "bool | None") -> bool:
+        """Follow a marked lead time to that mask. Returns whether it has primers."""
+        had, joined = lead.followers, mask & ~lead.allowed & ~lead.followers
+        lead.followers = had & mask if had else joined
+        if not had:
+            lead.is_unclear = bool(joined and repeat)
+        elif joined and had & mask == had:
+            lead.is_unclear = False  # The followers' step was a lead time too.
+        gone = lead.pins & ~mask
+        if had:  # A zone is on for longer than its lead time. A primer only overlaps.
+            is_replaced = gone and joined and (repeat or lead.overlap_ms > lead.length_ms)
+            is_over = not lead.followers or is_replaced and not lead.primers
+        else:  # Outputs that go on by themselves are a zone.
+            is_over = not (joined or gone) or lead.gap_ms > MAX_UNMARKED_MS
+        lead.can_prime &= not is_over
+        lead.primers = (lead.primers or gone) * lead.can_prime
+        if lead.primers and lead.followers and lead.allowed & ~lead.primers & ~mask:
+            lead.allowed = 0
+        return bool(lead.primers)
 
     def _narrow(self, lead: Lead, mask: int) -> None:
         """A valve that has replaced another opens alone. A heater needs the pump that ran by it."""

@@ -5,7 +5,10 @@
 - `_last/NAME` is the *memory* of a schedule by the time of day.
 - `_step/NAME` is the place of a run that can be resumed (resume.py): the list [1, run number, step
   number, trail, the progress at the step's end in ms, the step's length in ms].
-- `_again/NAME` is the list [1, run number] of the latest run that was taken over (replay.py).
+- `_again/NAME` is the *tally* of such a run (losses.py): the list [2, run number, the progress up
+  to which losses are counted, the time that is lost, the part of that whose steps are judged, 1 if
+  the run has fallen short, a bit for each pin that has lacked proof]. Times are in ms. Takeover 1
+  is the list [1, run number] of the latest run that was taken over.
 """
 
 from raft.values.padded import fields_in, padded
@@ -13,10 +16,11 @@ from raft.values.padded import fields_in, padded
 PREFIX, SIZE = b"_jobs/", 96
 MEMORY_PREFIX, MEMORY_SIZE = b"_last/", 60
 PLACE_PREFIX, PLACE_SIZE = b"_step/", 64
-AGAIN_PREFIX, AGAIN_SIZE = b"_again/", 16
+AGAIN_PREFIX, TALLY_SIZE = b"_again/", 56
 
 BLANK = 1, 0, 0, "new", 0, 0, 0, 0, 0, 0, 0, 0, "", 0
 NO_PLACE = 1, 0, 0, 0, 0, 0
+NO_TALLY = 2, 0, 0, 0, 0, 0, 0
 # As `booked_s`: the run must not be resumed. Any version would skip all of it.
 ALL_DONE_S = 100_000_000
 FOREIGN = 1  # No cluster has this epoch.

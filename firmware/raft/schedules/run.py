@@ -6,11 +6,11 @@
                                                 it is too late by then         ENDED    cut
     REPLAYING  its sleeps return at once, and   it is at the recorded place    RUNNING
                its outputs stay off (replay.py) it comes to another place      ENDED    cut
-                                                it returns in a begun step     ENDED    done
-                                                it returns otherwise           ENDED    cut
+                                                it returns (losses.py)         ENDED    done or cut
     RUNNING    its outputs may be on            the function returns           ENDED    done
                                                 the same, after a `shortfall`  ENDED    cut
                                                 the function raises            ENDED    failed
+                                                it returns after a `detour`    ENDED    failed
                                                 an output exceeds max_on_s     ENDED    cut
                                                 it calls `skip`                ENDED    skipped
                                                 the owner stops it             ENDED    stopped
@@ -23,8 +23,8 @@ the next holder of the lock, which resumes it or records it as cut.
 
 import asyncio
 
-from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, uncancel
-from raft.locks.locking import LockLost
+from raft.interpreter import MAY_PROVE, MAY_REST, sleep_ms, ticks_diff, ticks_ms, uncancel
+from raft.locks.locking import LOOK_MS, LockLost
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -52,6 +52,13 @@ class Run:
     IS_RESUMABLE = False
 
     shortfall = ""  # why it can't count as done any more
+    is_short = False  # whether that also holds if another board finishes it
+    lost_ms = 0  # of its progress, which no record proves
+    # board/app/proof.py and failed_load.py keep these.
+    proofs: tuple = ()  # all of the node's
+    steps = 0, 0, False, False
+    doubts = lacking = 0  # a bit for each pin whose proof may yet come, and whose proof hasn't
+    detour: tuple = ()  # for each step that has failed, the pins by which it is known again
     planned_s = 0  # the sum of its long sleeps
     _expected_s = 0  # see `expect`
     _sleeps: tuple = ()  # the latest of them, each as a checksum of its length and its outputs
@@ -71,6 +78,10 @@ class Run:
         self.booked_s = self.wanted_s = record.booked_s
         self.done_s = record.booked_s - schedule.timing.ahead_s
         self._started_ms = job.node.events.uptime()
+        if MAY_PROVE:
+            self.proofs = getattr(job.node, "proofs", ())
+        if MAY_REST:
+            self.is_resting = False  # see rests.py
 
     async def perform(self, function) -> None:
         """From STARTING to ENDED. Sets the result, unless its lock is lost."""
@@ -82,7 +93,7 @@ class Run:
                 job.node.events("run_started", name=name, number=self.number, done_s=self.done_s)
                 job.begin_work(self)
                 await function(self)
-                if self.state == REPLAYING and not (self.replay and self.replay.finish()):
+                if not (self.replay.finish() if self.replay else self.state != REPLAYING):
                     self.cut("nothing was left to resume")
         except asyncio.CancelledError:
             if not self._stops or not self.has_locks():
@@ -97,6 +108,10 @@ class Run:
             job.end_work()
         if self._stops:
             uncancel(asyncio.current_task())
+        if MAY_PROVE:  # The last step's proof may still come.
+            self._ended_ms = self._ended_ms or job.node.events.uptime()
+            while self.doubts and not (self.shortfall or self.error):
+                await sleep_ms(LOOK_MS)
         if not self.has_locks():  # The guard may have switched an output off early.
             raise self.error or LockLost(self.taking.loss)
         self.result = "failed" if self.error else self.short_result if self.shortfall else "done"
@@ -131,7 +146,7 @@ class Run:
 
     def fall_short(self, reason: str) -> None:
         """It goes on, but can't count as done any more."""
-        self.shortfall = reason
+        self.shortfall, self.is_short = self.shortfall or reason, True
 
     def seconds(self) -> int:
         """Since it started, with the time that earlier boards have done."""
@@ -165,19 +180,33 @@ class Run:
 
     def defers(self, output) -> bool:
         """Whether that output, which it wants on, has to stay off for now."""
-        return False
+        if self.replay and self.replay.defers(output) or MAY_PROVE and self.detour:
+            return True
+        if MAY_REST and not (self.is_resting or self.state != RUNNING or output.is_active):
+            if any([one.is_resting() for one in output.job.outputs]):
+                from raft.schedules.rests import start_together
+
+                self.is_resting = True
+                self.job.node.beside("min_off_s", start_together, self)
+        return MAY_REST and self.is_resting
 
     async def sleep(self, seconds: float, repeat: "bool | None" = None) -> None:
         """Wait for that long. repeat: see replay.py. Raises ValueError."""
-        left_ms, before = self._plan(seconds), ticks_ms()
+        left_ms, before = self._plan(seconds, repeat), ticks_ms()
         await self._pause(0)  # a loop of empty sleeps must not block the node
+        if MAY_REST:
+            while self.is_resting:
+                await sleep_ms(LOOK_MS)
+                before = ticks_ms()
         while left_ms > 0:
             await self._pause(min(left_ms, POLL_MS))  # in steps, because the ticks wrap
             now = ticks_ms()
             left_ms, before = left_ms - ticks_diff(now, before), now
 
-    def _plan(self, seconds: float) -> int:
+    def _plan(self, seconds: float, repeat: "bool | None") -> int:
         ms = milliseconds(seconds)
+        if MAY_PROVE and self.proofs and ms:
+            self.proofs[0].note_step(self, repeat)
         sleep = ms + sum([1 + output.number for output in self.job.owned()])
         if seconds >= PLANNED_S and sleep not in self._sleeps:
             self._sleeps = self._sleeps[-MAX_LOOP:] + (sleep,)
@@ -185,10 +214,14 @@ class Run:
         return ms
 
     async def _pause(self, ms: int) -> None:
-        for output in self.job.owned() if ms else ():
-            if not output.is_active and output.is_resting():
-                self.shortfall = "min_off_s kept pin %d off" % output.number
+        if MAY_REST and ms:
+            for output in self.job.owned():
+                if not output.is_active and output.is_resting():
+                    self.fall_short("min_off_s kept pin %d off" % output.number)
         await sleep_ms(ms)
+        if MAY_PROVE and ms:
+            for proof in self.proofs:
+                proof.note_pause()
         if self.state == ENDED and self.shortfall:
             raise LockLost(self.shortfall)
 

@@ -47,6 +47,7 @@ class Schedule:
     _is_wait_over = False  # whether that wait has ended without the value
     longest_s = history_ms = 0  # see recorder.py
     _unplanned_run = 0  # the last run that this board has left to others, for a bad setting
+    left_run = 0  # the last run that this board has left to others, by giving way
     reported: "tuple | None" = None  # the outcome that the history has
 
     def __init__(
@@ -203,6 +204,10 @@ class Schedule:
             view.epoch = int.from_bytes(job.node.capacities.epoch, "little")
         elif view.is_new_holder or not view.epoch:
             view.epoch = int.from_bytes(await job.node.ask_epoch(), "little")
+        if not record.is_stored:
+            from raft.schedules.transitions import note_past
+
+            await note_past(self, record)
         if MAY_USE_CLOCK and self.timing.IS_DAILY:
             if view.is_new_holder:  # Only the holder writes the memory.
                 stored = await job.stored(MEMORY_PREFIX + job.key, False)

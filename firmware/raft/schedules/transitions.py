@@ -6,6 +6,7 @@ Each function takes the schedule.Schedule.
 from raft.loader import keep, unload_idle
 from raft.locks.hold_format import SERIES_S
 from raft.requests import ClusterError
+from raft.schedules.ledger import ALL_DONE_S, FOREIGN
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -13,10 +14,21 @@ if TYPE_CHECKING:
 
     from raft._hints import Buffer
     from raft.schedules.ledger import Record
+    from raft.schedules.resume import ResumableRun
     from raft.schedules.run import Run
     from raft.schedules.schedule import Schedule
 
 START_S = 7  # beside `late_s`, within which the record of a start is in time
+RESTORED = 1_000_000  # An import raises fencing numbers by that much (host_tools/ops/fencing.py).
+
+
+async def note_past(schedule: "Schedule", record: "Record") -> None:
+    """A schedule without a record isn't new if it has a history, or if its lock was imported."""
+    from raft.schedules.history import PREFIX
+
+    job = schedule.job
+    if job.taking.number > RESTORED or await job.taking.look(PREFIX + job.key):
+        record.epoch = FOREIGN
 
 
 async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record") -> bool:
@@ -39,6 +51,14 @@ async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record
     view.run = run
     schedule.wake()
     return True
+
+
+def leave_run(run: "ResumableRun") -> None:
+    """Its function has given way. If a run comes back to a board, the others have had their try."""
+    if not run.detour and run.job.leave_run(run.number):
+        run.result, run.counted_ms, run.job.schedule.left_run = "running", run.slept_ms, run.number
+        if run.wanted_s < ALL_DONE_S:
+            run.wanted_s = min(run.wanted_s, run.seconds() + 1)
 
 
 async def finish_run(schedule: "Schedule", run: "Run") -> None:

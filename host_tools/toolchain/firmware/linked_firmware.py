@@ -37,7 +37,7 @@ RESUME, INTERVAL = "raft.schedules.resume", "raft.schedules.interval"
 COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
 # Each is loaded and unloaded with the one module that imports it.
-JOINING = "board.radio.channels", "raft.schedules.leads"
+JOINING = "board.radio.channels", "raft.schedules.leads", "raft.schedules.losses"
 AT_START = "board.boot", "raft.storage.recovery"  # loaded only before the heap can be fragmented
 UNLOADED = {
     module
@@ -196,6 +196,8 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     known |= {"MAY_DECLARE": bool({"setting", "declared"} & set(used.attributes))}
     known |= {"MAY_READ_SENSORS": "reading" in used.parts}
     known |= {"MAY_KEEP_LOCKS": bool({"exclusive", "lock"} & set(used.parts))}
+    known |= {"MAY_PROVE": "proof" in used.output_options}
+    known |= {"MAY_REST": "min_off_s" in used.output_options}
     known |= {"MAY_ADD_MACHINE": "machine" in used.attributes}
     known |= {"MAY_USE_ESPNOW": board.uses_espnow, "MAY_JOIN": not board.is_offline}
     known |= {"IS_CLIENT": board.is_client, "USES_TLS": board.uses_tls}

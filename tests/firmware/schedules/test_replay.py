@@ -7,17 +7,20 @@ import pytest
 
 from raft.schedules.leads import Leads
 from raft.schedules.replay import Replay
-from raft.schedules.run import ENDED, REPLAYING, RUNNING
+from raft.schedules.run import ENDED, REPLAYING
 
 PINS = "abc"
 
 
 class Output:
     max_on_ms = skipped_ms = 0
-    is_active = False
+    is_active, taking = False, True
 
     def __init__(self, number):
-        self.number = number
+        self.number, self.owners = number, []
+
+    def rest(self):
+        self.is_active = False
 
     def switch_on(self):
         self.is_active = True
@@ -31,11 +34,17 @@ class Resumed:
     """
 
     state, shortfall, sleepers, trail = REPLAYING, "", 1, 0
-    taking = SimpleNamespace(ttl_s=10)
+    judged_ms = lacking = 0
+    detour = proofs = ()
 
-    def __init__(self, steps, index, done_s):
+    def __init__(self, steps, index, done_s, max_on_s=0):
         self.job, self.slept_ms, self.periods = self, 1000 * done_s, []
+        self.done_s, self.lost_ms = done_s, 1000 * min(done_s, 10)
         self.outputs = {pin: Output(number) for number, pin in enumerate(PINS)}
+        self.outputs["a"].max_on_ms = 1000 * max_on_s
+        lock = SimpleNamespace(outputs=[*self.outputs.values()])
+        self.taking = SimpleNamespace(ttl_s=10, observer=lock)
+        self.node = SimpleNamespace(known_jobs={b"lock": lock})
         length_ms = 1000 * steps[index][1]
         replay = Replay(self, (1, 1, index + 1, 0, length_ms, length_ms))
         for self.step, (self.pins, seconds, repeat) in enumerate(steps, 1):
@@ -49,6 +58,8 @@ class Resumed:
                 ms = replay.switch_on(left_ms)
                 self._note("".join(pin for pin in PINS if self.outputs[pin].is_active), ms // 1000)
                 left_ms -= replay.progress(ms, left_ms)
+        if self.state != ENDED:
+            replay.finish()
 
     def _note(self, pins, seconds):
         if not self.periods or self.periods[-1][0] != pins:
@@ -56,19 +67,17 @@ class Resumed:
         self.periods[-1][1] += seconds
 
     def owned(self):
-        return [self.outputs[pin] for pin in self.pins]
+        return [one for pin, one in self.outputs.items() if pin in self.pins or one.owners]
 
     def mask(self):
         return sum(1 << output.number for output in self.owned())
 
-    def end_replay(self):
-        self.state = max(self.state, RUNNING)
-
     def cut(self, reason):
-        self.state, self.shortfall = ENDED, reason
+        if self.state != ENDED:
+            self.state, self.shortfall = ENDED, reason
 
     def fall_short(self, reason):
-        self.shortfall = reason
+        self.shortfall = self.shortfall or reason
 
 
 def lead_s(periods, first, second):
@@ -134,13 +143,41 @@ def test_no_takeover_shortens_a_lead_time_or_lengthens_an_unmarked_step(shape):
         ("a20 ab5+ b60", 2, 10, "b55", ""),
         ("ab40 abc5 ac60", 2, 10, "", "needs repeat"),
         ("ab5- abc5+ bc60", 2, 10, "", "as it was"),
-        ("a5 b3 c60", 0, 10, "c58", "whole step"),
+        ("a5 b3 c60", 0, 10, "c58", "most of a step"),
         ("a8+ b20", 0, 10, "a8 b18", ""),
-        ("c2 a3+ b20", 0, 10, "a3 b15", ""),
-        ("a3+ b2 c20", 0, 10, "a3 c15", "whole step"),
-        ("a8+ b20", 1, 10, "b10", ""),
-        ("a8+ a8+ b20", 1, 2, "a8", "as it was"),
-        ("a5 b0 c60", 0, 10, "c55", ""),
+        ("c2 a3+ b20", 0, 10, "a3 b15", "most of a step"),
+        ("a3+ b2 c20", 0, 10, "a3 c15", "most of a step"),
+        ("a5 b0 c60", 0, 10, "c55", "most of a step"),
+        # Half of each step
+        ("a5", 0, 10, "", "most of a step"),
+        ("a19", 0, 10, "a9", "most of a step"),
+        ("a20", 0, 10, "a10", ""),
+        ("a30", 0, 34, "", ""),
+        ("a60 a5", 0, 68, "", "most of a step"),
+        ("ab60 a8", 0, 66, "a2", "most of a step"),
+        ("a60 5 b60", 0, 68, "b57", ""),
+        ("a8 ab60", 0, 10, "a8 ab50", ""),
+        ("a10 " * 6, 2, 10, "a30", ""),
+        # Primers
+        ("a8+ b20", 1, 10, "a8 b10", ""),
+        ("a8+ a8+ b20", 1, 2, "a16 b20", ""),
+        ("a8+ 3 b60", 2, 10, "a8 b50", ""),
+        ("a8+ ab2 b60", 2, 10, "a8 b50", ""),
+        ("a8+ ab2 bc60", 2, 10, "a8 bc50", ""),
+        ("a8+ b60 bc60", 2, 10, "", "needs repeat"),
+        ("a8+ b60- bc60", 2, 10, "a8 bc50", ""),
+        ("ac8+ bc60", 1, 10, "ac8 bc50", ""),
+        ("ac8+ bc60 b60", 2, 10, "", "as it was"),
+        ("a8+ b5+ bc60", 2, 10, "a8 b5 bc50", ""),
+        ("a8+ b60 c60", 2, 10, "c50", ""),
+        ("a8+ b60 a8+ c60", 3, 10, "a8 c50", ""),
+        # Finished zones and doses
+        ("a8+ a20 b8+ b20", 3, 10, "b18", ""),
+        ("a8+ ab60 bc60", 2, 10, "bc50", ""),
+        ("a8+ ab60 a5 c60", 3, 10, "c50", ""),
+        ("ab8+ b60", 1, 10, "b50", ""),
+        ("ab8+ b60 bc60", 2, 10, "b8 bc50", ""),
+        ("a60+ b60+", 1, 10, "", "as it was"),
         ("a5 b3 c60", 2, 10, "c50", ""),
     ],
 )
@@ -159,6 +196,13 @@ def test_what_a_takeover_does(function, index, done_s, periods, shortfall):
 
     assert " ".join(f"{pins}{seconds}" for pins, seconds in run.periods) == periods
     assert shortfall in run.shortfall and bool(shortfall) == bool(run.shortfall)
+
+
+@pytest.mark.parametrize("max_on_s, periods", [(15, []), (16, [["a", 8], ["b", 50]])])
+def test_priming_twice_stays_within_max_on_s(max_on_s, periods):
+    run = Resumed([("a", 8, True), ("b", 60, None)], 1, 10, max_on_s)
+
+    assert run.periods == periods and bool(run.shortfall) == (not periods)
 
 
 def test_a_loop_keeps_few_lead_times_and_they_hold_back_no_other_zone():

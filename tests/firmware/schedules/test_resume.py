@@ -8,6 +8,7 @@ import pytest
 from raft.locks.job import GiveWay
 from raft.locks.locking import LockLost
 from raft.schedules.ledger import ALL_DONE_S
+from raft.schedules.losses import SHORT
 from raft.schedules.replay import replay_of
 from tests.firmware.locks.bench import FULL, Output, assert_has, having
 from tests.firmware.schedules.bench import leading, run_of
@@ -26,6 +27,11 @@ async def two_steps(run):
 async def pulse_at_the_end(run):
     await run.sleep(12)
     run.defers(run.job.owned()[0])  # as `on()` does
+
+
+async def pulse_before_a_step(run):
+    run.defers(Output(run.job))
+    await run.sleep(30)
 
 
 async def overlapping(run):
@@ -75,19 +81,21 @@ def resumed(node, schedule, done_s, place):
 @pytest.mark.parametrize(
     "function, done_s, place, max_on_s, seconds, shortfall",
     [
-        (two_steps, 10, None, 0, 10, ""),
+        (two_steps, 10, None, 0, 10, SHORT),
         (two_steps, 15, [1, 1, 2, 32, 20000, 8000], 15, 5, ""),
         (two_steps, 15, [1, 1, 2, 32, 18000, 6000], 0, 3, ""),
         (two_steps, 15, [1, 1, 2, 32, 20000, 8000], 14, 0, "max_on_s"),
         (two_steps, 15, [1, 1, 2, 33, 20000, 8000], 0, 0, "another place"),
         (two_steps, 15, [1, 9, 2, 32, 20000, 8000], 0, 0, "wasn't recorded"),
-        (two_steps, 10, [1, 1, 2, 33, 20000, 8000], 0, 10, ""),
-        (two_steps, 24, [1, 1, 2, 32, 20000, 8000], 0, 0, ""),
-        (two_steps, 21, [1, 1, 1, 1, 12000, 12000], 0, 0, "nothing was left"),
+        (two_steps, 10, [1, 1, 2, 33, 20000, 8000], 0, 10, SHORT),
+        (two_steps, 24, [1, 1, 2, 32, 20000, 8000], 0, 0, SHORT),
+        (two_steps, 26, [1, 1, 2, 32, 20000, 8000], 0, 0, ""),
+        (two_steps, 21, [1, 1, 1, 1, 12000, 12000], 0, 0, SHORT),
         (two_steps, 24, [1, 1, 2, 32, 20000, 8000], 19, 0, "max_on_s"),
         (two_steps, 24, [1, 1, 3, 32, 23000, 3000], 0, 0, "nothing was left"),
-        (lambda run: run.sleep(8), 10, None, 0, 0, "nothing was left"),
+        (lambda run: run.sleep(8), 10, None, 0, 0, SHORT),
         (pulse_at_the_end, 15, [1, 1, 1, 1, 12000, 12000], 0, 0, "nothing was left"),
+        (pulse_before_a_step, 10, None, 0, 20, SHORT),
         (two_steps, ALL_DONE_S, None, 0, 0, "overlap"),
         (overlapping, 1, None, 0, 0, "overlap"),
     ],
@@ -102,26 +110,47 @@ def test_where_a_run_goes_on(node, schedule, function, done_s, place, max_on_s, 
 
 
 @pytest.mark.parametrize(
-    "earlier, is_full, proof_s, result",
+    "bookings, tally, is_full, proof_s, known_s, result",
     [
-        (0, False, 0, "done"),
-        (1, False, 0, "cut"),
-        (0, True, 0, "cut"),
-        (0, False, 3, "done"),
-        (0, False, 5, "cut"),
+        ([34], None, False, 0, 24, "done"),
+        ([12], None, False, 0, 20, "done"),
+        ([12, 12], None, False, 0, 20, "done"),  # The first takeover wasn't recorded.
+        ([12, 22], None, False, 0, 10, "cut"),
+        ([12, 36], None, False, 0, 16, "done"),
+        ([22], [1, 1], False, 0, 10, "cut"),
+        ([12], [1, 9], False, 0, 20, "done"),
+        ([12], [2, 1, 0, 0, 0, 1, 0], False, 0, 20, "cut"),
+        ([12], [2, 9, 0, 0, 0, 1, 0], False, 0, 20, "done"),
+        ([12], [2, 1, 11000, 0, 0, 0, 0], False, 0, 29, "done"),  # A board has given way.
+        ([12], [2, 1, 0, 0, 0, 0, 0], True, 0, 20, "done"),
+        ([12], None, True, 0, 20, "cut"),
+        ([34], None, False, 20, 24, "done"),
+        ([34], None, False, 25, 0, "cut"),
     ],
 )
-def test_a_skipped_end_counts_once_and_with_proof(
-    node, schedule, earlier, is_full, proof_s, result
+def test_the_records_must_prove_half_of_a_step(
+    node, schedule, bookings, tally, is_full, proof_s, known_s, result
 ):
+    if tally:
+        node[b"_again/a"] = json.dumps(tally).encode()
     node.faults[b"_again/a"] = [FULL] * is_full
-    for _ in range(earlier + 1):
-        run = resumed(node, schedule, 14, [1, 1, 1, 1, 12000, 12000])
+    for done_s in bookings:
+        run = resumed(node, schedule, done_s, [1, 1, 1, 1, 30000, 30000])
     Output(run.job, run.job).proof_ms = 1000 * proof_s
 
-    node.finish(run.perform(lambda run: run.sleep(12)))
+    node.finish(run.perform(lambda run: run.sleep(30)))
 
-    assert run.result == result
+    assert (run.result, run.seconds() - run.lost_ms // 1000) == (result, known_s)
+
+
+def test_a_shortfall_is_stored_for_the_next_board(node, schedule):
+    run = run_of(schedule)
+    node.finish(run.book(0))
+    run.fall_short("dry")
+    node.finish(run.book(0))
+    node.finish(run.book(0))
+
+    assert resumed(node, schedule, 12, None).shortfall and node.sent.count(b"_again/a") == 3
 
 
 @pytest.mark.parametrize("outputs, result", [(1, "cut"), (0, "")])

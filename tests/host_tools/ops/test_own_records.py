@@ -155,7 +155,7 @@ def test_status_says_whose_keys_fill_the_store(tmp_path):
 
     file = garden(tmp_path).path
     text = file.read_text()
-    cases = (4, 0, True, False), (6, 16, True, True), (12, 70, False, True), (6, 8, False, False)
+    cases = (4, 0, True, False), (6, 16, True, True), (12, 70, False, True), (6, 4, False, False)
     for room_kb, notes, names_records, says_delete in cases:
         file.write_text(text.replace("[cluster]\n", f"[cluster]\nroom_kb = {room_kb}\n"))
         with Project(tmp_path) as project:

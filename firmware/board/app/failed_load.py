@@ -1,0 +1,229 @@
+"""What follows when an output has had no proof (proof.py). Loaded for that.
+
+The board's relay may be dead, so the board gives way first. If the job comes back and the proof is
+still missing, the load has failed. The board then keeps the job for the outputs that can *stand
+in*: those with a proof of their own, by the same sensor or with the same limits, as other zones or
+a second pump have. Any other output may depend on the failed load, and stays off.
+
+A board that has lacked proof and gets it again says so at `_proof/PIN/LOCK`, as the padded list
+[1, a random number, the pins that were on]. The others then stop reporting those pins.
+"""
+
+from raft.interpreter import draw, sleep_ms, ticks_diff, ticks_ms
+from raft.kv import MAX_KEY
+from raft.locks.job import GiveWay
+from raft.requests import ClusterError
+from raft.values.padded import fields_in, padded
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from board.app.outputs import Output
+    from board.app.proof import Proof
+    from raft.locks.job import Job
+    from raft.schedules.run import Run
+
+REASON = "pin %d has no proof that its load runs"
+REPAIR_SIZE, REPAIR_MS = 32, 2000
+POLL_MS = 20
+RELEASE_MS = 2000  # within which a board that gives way has given its lock back
+FIRST_BAR_MS, MAX_BAR_MS = 30000, 600000  # until an exclusive job's failed output is tried again
+MAX_STEP_MS = 3600000  # of a failed step whose output has no `max_on_s`
+
+
+def give_up(proof: "Proof", unproved_ms: int) -> None:
+    """The output has been on for that long without proof."""
+    output, has_lacked = proof.output, bool(proof.lacking)
+    runs = [job.run for job in output.owners if job.run]
+    note_lack(proof, _newcomers(runs[0]) if runs else 0)
+    if not runs:
+        return _give_up_output(proof, has_lacked)
+    for run in runs:
+        run.lacking |= _suspects(proof, _newcomers(run))
+        if run.IS_RESUMABLE and not run.detour and run.job.schedule.left_run != run.number:
+            run.lost_ms += unproved_ms
+            _end(run, REASON % output.number)  # Another board does the rest.
+        else:
+            go_around(proof, run, _newcomers(run))
+    if not any([run.detour for run in runs]):
+        output.rest()
+
+
+def note_lack(proof: "Proof", newcomers: int) -> None:
+    has_lacked = proof.lacking
+    proof.lacking |= _suspects(proof, newcomers)
+    proof.report()
+    if not has_lacked:
+        proof.output.job.node.beside("proof", _await_repair, proof)
+
+
+def note_repair(proof: "Proof") -> None:
+    """It has proof while its output is on."""
+    job = proof.output.job
+    active = _mask([one for other in job.node.known_jobs.values() for one in other.outputs], True)
+    for owner in proof.output.owners:
+        if owner.run and not (owner.run.detour or owner.run.lacking & ~active):
+            owner.run.lacking = 0
+    if proof.lacking & active:
+        value = padded((1, draw(1, 9999999), proof.lacking & active), REPAIR_SIZE)
+        proof.lacking &= ~active
+        job.node.beside("proof", job.try_put, _key(proof.output), value)
+    proof.bar_ms = 0
+
+
+async def _await_repair(proof: "Proof") -> None:
+    seen: "bytes | None" = b""
+    while proof.lacking:
+        try:
+            value = await proof.output.job.stored(_key(proof.output), False)
+            if seen not in (b"", value):
+                proof.lacking &= ~(fields_in(value, (1, 0, 0)) or (1, 0, 0))[2]
+            seen = value
+        except ClusterError:
+            pass
+        await sleep_ms(REPAIR_MS)
+
+
+def _key(output: "Output") -> bytes:
+    return (b"_proof/%d/" % output.number + output.job.key)[:MAX_KEY]
+
+
+def _mask(outputs: list, is_active: bool = False) -> int:
+    return sum([1 << one.number for one in outputs if one.is_active or not is_active])
+
+
+def _newcomers(run: "Run") -> int:
+    """The outputs of its step that no earlier step has had, or else all of them."""
+    mask = _mask(run.job.owned())
+    return mask & ~run.steps[1] or mask
+
+
+def _suspects(proof: "Proof", newcomers: int) -> int:
+    """A pump has no flow behind a dead valve either, unless that valve has a proof of its own."""
+    proved = _mask([one.output for one in proof.output.job.node.proofs])
+    return 1 << proof.output.number | newcomers & ~proved
+
+
+def _stand_ins(proof: "Proof") -> list:
+    """These include its own output."""
+    output = proof.output
+    return [
+        one.output
+        for one in output.job.node.proofs
+        if one.output.job is output.job
+        and (
+            one.sensor == proof.sensor
+            or (one.output.max_on_ms, one.output.rest_ms) == (output.max_on_ms, output.rest_ms)
+        )
+    ]
+
+
+def _switch_off(output: "Output") -> None:
+    """The app still wants it on."""
+    owners, skipped_ms = output.owners, output.skipped_ms
+    output.rest()
+    output.owners, output.skipped_ms = owners, skipped_ms
+
+
+# A run
+
+
+def _end(run: "Run", reason: str) -> None:
+    run.error = GiveWay(reason)
+    run.stop(reason, "failed")
+
+
+def go_around(proof: "Proof", run: "Run", failed: int) -> None:
+    """The run fails, but goes on without the steps that have all of those outputs, if it can.
+
+    It can't after a lead time, which the outputs would need again.
+    """
+    reason, wanted = REASON % proof.output.number, run.job.owned()
+    is_shared = any([len(output.owners) > 1 for output in wanted])
+    is_alone = not _mask(proof.output.job.outputs) & ~failed
+    run.fall_short(reason)
+    is_first, run.detour = not run.detour, run.detour + (failed,)
+    if run.steps[2] or is_shared or is_alone:
+        return _end(run, reason)
+    run.error = GiveWay(reason)
+    for output in wanted:
+        _switch_off(output)
+    if is_first:
+        run.job.node.beside("proof", _steer, proof, run)
+
+
+async def _steer(proof: "Proof", run: "Run") -> None:
+    """Switch for the run, whose own `on()` has no effect now. A failed step passes with all off."""
+    job, stand_ins, working_at = run.job, _mask(_stand_ins(proof)), ticks_ms()
+    while job.run is run and run.has_locks():
+        wanted = job.owned()
+        mask = _mask(wanted)
+        if any([mask & failed == failed for failed in run.detour]):
+            for output in wanted:
+                if output.is_active and len(output.owners) == 1:
+                    _switch_off(output)
+        elif mask & stand_ins:
+            working_at = ticks_ms()
+            for output in wanted:
+                if not (output.is_active or run.replay and run.replay.holds_back(output)):
+                    output.switch_on()
+        elif mask:
+            return _end(run, run.shortfall)
+        # The function may wait for what only the failed load can bring about.
+        if ticks_diff(ticks_ms(), working_at) > (proof.output.max_on_ms or MAX_STEP_MS):
+            return _end(run, run.shortfall)
+        await sleep_ms(POLL_MS)
+
+
+# An exclusive job, or a lock around a block
+
+
+def _give_up_output(proof: "Proof", has_lacked: bool) -> None:
+    output = proof.output
+    others = [
+        one for one in _stand_ins(proof) if one is not output and not one.bars >> one.number & 1
+    ]
+    is_needed = any([one.owners for one in others])
+    # With `rotate`, a board gets its turn again although other boards have proof.
+    if not others or output.job.rotates and not (has_lacked and is_needed):
+        output.taking.give_way(REASON % output.number)
+    elif has_lacked and (is_needed or proof.bar_ms < MAX_BAR_MS):
+        proof.bar_ms = min(max(FIRST_BAR_MS, 2 * proof.bar_ms), MAX_BAR_MS)
+        _bar(proof, True)
+        return output.job.node.beside("proof", _keep_off, proof)
+    else:
+        proof.bar_ms = 0
+        output.taking.give_way(REASON % output.number)
+        output.job.node.beside("proof", _end_pause, output.job)
+    output.rest()
+
+
+async def _end_pause(job: "Job") -> None:
+    """The other boards get their try first, but no pause keeps the stand-ins waiting."""
+    await sleep_ms(RELEASE_MS)
+    if job.state == "failed":
+        job.start_over()
+
+
+async def _keep_off(proof: "Proof") -> None:
+    taking, began = proof.output.taking, ticks_ms()
+    try:
+        while taking and taking.left_ms() > 0 and ticks_diff(ticks_ms(), began) < proof.bar_ms:
+            _bar(proof, taking is proof.output.taking)
+            await sleep_ms(POLL_MS)
+    finally:
+        _bar(proof, False)
+
+
+def _bar(proof: "Proof", is_failed: bool) -> None:
+    """Keep the failed output off; and while the app wants it, all that can't stand in."""
+    output, stand_ins = proof.output, _stand_ins(proof)
+    bit = 1 << output.number
+    for one in output.job.outputs:
+        if is_failed and (one is output or output.owners and one not in stand_ins):
+            if not one.bars:
+                _switch_off(one)
+            one.bars |= bit
+        elif one.bars & bit:
+            one.bars -= bit
+            if one.owners and one.taking and one.taking.left_ms() > 0:
+                one.switch_on()

@@ -1,0 +1,35 @@
+"""Starts the outputs of a step together when one of them still has to rest. Loaded for that.
+
+While any output of its lock rests by `min_off_s`, a run's `on()` takes effect only when the
+function next waits. By then the step's outputs are known. So no pump starts against a valve that
+rests, and the step gets its whole length.
+"""
+
+from raft.interpreter import sleep_ms
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.schedules.run import Run
+
+POLL_MS = 50
+
+
+async def start_together(run: "Run") -> None:
+    """Switch on what the run wants, once all of that has rested.
+
+    An output that is on already would get the wait in addition, so then nothing waits.
+    """
+    job = run.job
+    try:
+        while job.run is run and _must_wait(job.owned()):
+            await sleep_ms(POLL_MS)
+        for output in job.owned() if job.run is run and run.has_locks() else ():
+            if not (run.detour or run.replay and run.replay.holds_back(output)):
+                output.switch_on()
+    finally:
+        run.is_resting = False
+
+
+def _must_wait(outputs: list) -> bool:
+    is_any_on = any([output.is_active for output in outputs])
+    return not is_any_on and any([output.is_resting() for output in outputs])
