@@ -1,4 +1,4 @@
-"""The keys that describe what one cluster is doing now, and so belong in no backup."""
+"""The keys that describe what one cluster is doing now, and so go into no backup as they are."""
 
 from collections.abc import Iterable, Mapping
 
@@ -7,7 +7,7 @@ from host_tools.client.pending import Steps
 from host_tools.client.protocol import Exchange
 from host_tools.client.status import Status
 from host_tools.config.export_file import Entry
-from host_tools.ops import pauses
+from host_tools.ops import pauses, timings
 from host_tools.raftlib import (
     clock,
     history,
@@ -23,13 +23,14 @@ JOB_PREFIXES = (
     ledger.PREFIX, ledger.MEMORY_PREFIX, ledger.PLACE_PREFIX, history.PREFIX, hold_format.PREFIX,
     ledger.AGAIN_PREFIX,
 )  # fmt: skip
+TAKEOVER_1_SIZE = 16
+REPAIR_PREFIX, REPAIR_SIZE = b"_proof/", 32  # firmware/board/app/failed_load.py
 
 
 def is_internal(key: bytes, value: bytes) -> bool:
     """Whether it is the time of day, a schedule's record, a reading or a board's declarations.
 
-    Users may have such keys of their own. An old record would start a run again that was done
-    since.
+    Users may have such keys of their own.
     """
     if key == clock.KEY:
         return len(value) == clock.SIZE and clock.unpacked(value)[0] is not None
@@ -40,9 +41,12 @@ def is_internal(key: bytes, value: bytes) -> bool:
     if key.startswith(ledger.PLACE_PREFIX):
         return len(value) == ledger.PLACE_SIZE and bool(padded.fields_in(value, ledger.NO_PLACE))
     if key.startswith(ledger.AGAIN_PREFIX):
-        return len(value) == ledger.AGAIN_SIZE and bool(padded.fields_in(value, (1, 0)))
+        blank = {TAKEOVER_1_SIZE: (1, 0), ledger.TALLY_SIZE: ledger.NO_TALLY}.get(len(value))
+        return bool(blank and padded.fields_in(value, blank))
+    if key.startswith(REPAIR_PREFIX):
+        return len(value) == REPAIR_SIZE and bool(padded.fields_in(value, (1, 0, 0)))
     if key.startswith(ledger.MEMORY_PREFIX):
-        return len(value) == ledger.MEMORY_SIZE and bool(padded.fields_in(value, ledger.NO_MEMORY))
+        return timings.is_memory(key, value)
     if key.startswith(hold_format.ON_PREFIX):
         return len(value) == hold_format.ON_SIZE and bool(
             padded.fields_in(value, hold_format.NOT_ON)
@@ -95,10 +99,16 @@ def _names_under(prefixes: tuple[bytes, ...], keys: Iterable[bytes]) -> set[byte
     return {key.partition(b"/")[2] for key in keys if key.startswith(prefixes)}
 
 
-def for_backup(entries: dict[bytes, Entry], prefix: bytes = b"") -> dict[bytes, Entry]:
-    """Of the internal keys only the pauses are left, if their keys start with that prefix."""
+def for_backup(
+    entries: dict[bytes, Entry], prefix: bytes = b"", utc: int | None = None
+) -> dict[bytes, Entry]:
+    """Of the internal keys only the pauses and the timing of schedules are left.
+
+    prefix: with which their keys must start. utc: see `timings.saved`.
+    """
     kept = {key: entry for key, entry in entries.items() if not is_internal(key, entry.value)}
-    saved = pauses.saved({key: entry.value for key, entry in entries.items()})
+    values = {key: entry.value for key, entry in entries.items()}
+    saved = pauses.saved(values) | timings.saved(values, utc)
     return {key: Entry(value) for key, value in saved.items() if key.startswith(prefix)} | kept
 
 

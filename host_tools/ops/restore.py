@@ -9,7 +9,7 @@ from host_tools.client.locks import marked
 from host_tools.client.overview import usage_of
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
-from host_tools.ops import fencing, pauses
+from host_tools.ops import fencing, pauses, timings
 from host_tools.ops.internal_keys import for_backup, is_internal
 from host_tools.raftlib import expiry, kv
 
@@ -24,7 +24,7 @@ def exported(client: Client, prefix: bytes) -> Contents:
     state = snapshot.read(client, prefix, with_ttls=True)
     after = marked(client, prefix)
     entries = {key: Entry(value, state.ttls.get(key)) for key, value in state.values.items()}
-    entries = for_backup(entries, prefix)
+    entries = for_backup(entries, prefix, int(client._utc()))
     entries.pop(LOCK_KEY.encode(), None)  # says which bridge runs now; its number isn't used
     locks = frozenset(key for key in before | after if _can_be_lock(entries.get(key)))
     return Contents(entries, prefix, locks=locks)
@@ -79,19 +79,22 @@ class Step:
 class Import:
     """Reads the cluster and plans; only `apply` writes. Raises Refused, NotCommitted.
 
-    steps: first the pauses, and then the rest in the order that needs the least room. pauses: the
-    file's, by key. longer_pauses: the cluster's that stay in their place. locks: the keys that are
-    treated as locks: those given, and those that the file or the cluster marks. In a file of
-    format 1, which has no marks, a generated owner stands in for one, unless `force` is set.
+    steps: first the pauses and the timing of schedules, and then the rest in the order that needs
+    the least room. pauses, timings: the file's, by key. longer_pauses: the cluster's that stay in
+    their place. locks: the keys that are treated as locks: those given, and those that the file or
+    the cluster marks. In a file of format 1, which has no marks, a generated owner stands in for
+    one, unless `force` is set.
     """
 
     def __init__(
         self, client: Client, contents: Contents, prune: bool, locks: Iterable[bytes], force: bool
     ) -> None:
         self._client = client
-        entries = _without_internal(contents.entries)  # earlier versions export them
+        entries = _without_internal(contents.entries)
         self._entries = _as_declared(client, entries)
-        self.pauses = pauses.saved({key: entry.value for key, entry in contents.entries.items()})
+        values = {key: entry.value for key, entry in contents.entries.items()}
+        self.pauses = pauses.saved(values)
+        self.timings = timings.planned(client, values)
         self.longer_pauses: dict[bytes, bytes] = {}
         self._is_format_1 = contents.is_export and contents.locks is None
         if prune and not (self._entries or contents.prefix or force):
@@ -111,7 +114,9 @@ class Import:
         steps = [self._step(key, live.get(key)) for key in sorted(self._entries.keys() | live)]
         unmarked = self.locks - marks
         pausing = self._plan_pauses()
-        self.steps = pausing + sorted(
+        timing = [Step(key, self._read_again(key), Entry(new)) for key, new in self.timings.items()]
+        self.steps = pausing + timing
+        self.steps += sorted(
             (s for s in steps if s.old != s.new or s.key in unmarked and _can_be_lock(s.old)),
             key=_order,
         )
@@ -124,6 +129,8 @@ class Import:
         client, key = self._client, step.key
         if key in self.pauses:
             pauses.restore(client, key, self.pauses[key])
+        elif key in self.timings:
+            self._swap(step)  # If that fails, a board has taken the schedule up meanwhile.
         elif key in self.locks:
             self._write_lock(step)
         elif step.new is None:

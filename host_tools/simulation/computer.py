@@ -73,6 +73,9 @@ class BlockingClient(Client):
     def _sleep(self, seconds: float) -> None:
         self._timeline.run_until(self._timeline.now + round(1000 * seconds))
 
+    def _utc(self) -> float:
+        return self._timeline.utc()
+
     def _client_statuses(self, timeout: float) -> dict[int, dict[str, Any]]:
         statuses: dict[int, dict[str, Any]] = {}
         for board in self.cluster.clients.values():

@@ -195,21 +195,23 @@ def test_a_bad_setting_is_shown(garden):
     until(lambda: jobs(garden)["pump"]["next_utc"] == START)
 
 
-def test_backups_leave_out_the_time_and_records_but_no_values_of_users(garden):
+def test_backups_have_the_timing_of_schedules_and_the_values_of_users(garden):
     garden.put("_jobs/mine", "[1, 2]")
     saved = values_in(run(garden, "export", "_").stdout_bytes)
     flash = launcher.state_folder(garden.cluster, garden.leader) / launcher.FLASH_FILE
     old = {"_jobs/pump": RECORD.decode(), "_jobs/gone": RECORD.decode(), "_jobs/new": "x"}
     file = json.dumps({"raftctl_export": 2, "prefix": "_", "locks": [], "keys": old})
 
-    assert saved == {b"_jobs/mine": b"[1, 2]"}
+    backed_up = [b"_jobs/mine", b"_jobs/pump", b"_last/pump"]
+    assert sorted(saved) == backed_up and saved[b"_jobs/mine"] == b"[1, 2]"
     salvaged = replay.salvage(flash.read_bytes()).contents.entries
-    assert [key for key in salvaged if key.startswith(b"_")] == [b"_jobs/mine"]
+    assert sorted(key for key in salvaged if key.startswith(b"_")) == backed_up
     assert (
-        "1 added, 0 changed, 1 deleted" in run(garden, "import", "-", "--prune", stdin=file).stdout
+        "2 added, 0 changed, 1 deleted" in run(garden, "import", "-", "--prune", stdin=file).stdout
     )
-    kept = "_clock", "_hold/[fan]\x1b", "_hold/pump", "_jobs/new", "_jobs/pump", "_last/pump"
-    assert garden.keys("_") == [*kept, *garden.keys("_runs/")]
+    kept = "_clock", "_hold/[fan]\x1b", "_hold/pump", "_jobs/gone", "_jobs/new", "_jobs/pump"
+    assert garden.keys("_") == [*kept, "_last/pump", *garden.keys("_runs/")]
+    garden.delete("_jobs/gone")
     assert "rename" in run(garden, "import", "-", stdin=b'{"_clock": "x"}', status=2).stderr
 
 

@@ -5,7 +5,7 @@ import pytest
 from host_tools.config import export_file
 from host_tools.ops.restore import Import, exported
 from tests.product.observers import relay_periods
-from tests.product.scenes import running, until
+from tests.product.scenes import SIX, running, until
 
 pytestmark = pytest.mark.slow
 APP = """
@@ -85,3 +85,14 @@ def test_a_value_that_looks_like_a_lock_comes_back_unchanged(tmp_path, value):
         restore(client, file)
 
         assert client.get("plain") == value
+
+
+@pytest.mark.parametrize("when", ["every_s=600", "at='6:00, 6:10'"])
+def test_a_deleted_record_repeats_no_run(tmp_path, when):
+    with running(tmp_path, APP % f'schedule("pump", {when})', 1, date=SIX - 20) as pump:
+        until(pump, pump.holder)
+        pump.simulation.run(10)
+        with pump.computer.client() as client:
+            assert client.delete("_jobs/pump")
+
+        assert not pump.simulation.run(570, pump.holder) and until(pump, pump.holder, 60)

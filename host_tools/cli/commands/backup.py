@@ -143,7 +143,8 @@ def import_(
     A lock's holder loses it, unless it has held it since the export, or its number is high enough
     already. The import is refused if a key is a lock on one side and ordinary text on the other.
 
-    The pauses of jobs are written first. An import never shortens or ends a pause.
+    The pauses of jobs are written first. An import never shortens or ends a pause. It brings
+    back the timing of the schedules that the cluster doesn't run yet, and repeats no run.
     """
     contents = _load(file)
     with connected(cluster_file, timeout) as client:

@@ -6,7 +6,8 @@ from dataclasses import dataclass, replace
 
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents
-from host_tools.ops.internal_keys import for_backup
+from host_tools.ops import pauses
+from host_tools.ops.internal_keys import for_backup, is_internal
 from host_tools.ops.salvage import snapshots
 from host_tools.ops.salvage.entries import Entries
 from host_tools.ops.salvage.records import Header, Hole, Item, Record, scan
@@ -54,7 +55,8 @@ def salvage(image: bytes, with_unverified: bool = False, note: bytes = b"") -> S
     state, gaps = _replay(entries, fragments, last)
     contents = state.contents(with_unverified)
     kept = for_backup(contents.entries)
-    internal = contents.entries.keys() - kept.keys()
+    internal = {key for key, entry in contents.entries.items() if is_internal(key, entry.value)}
+    internal -= pauses.saved({key: entry.value for key, entry in kept.items()}).keys()
     contents = replace(contents, entries=kept)
     # A ring that has wrapped had a snapshot, even if its last record is lost.
     ends = [fragment.index for fragment in fragments if fragment.is_last]

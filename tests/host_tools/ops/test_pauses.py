@@ -23,7 +23,7 @@ OTHERS = len(hold_format.NO_HOLDS[hold_format.APP_S + 1 :])  # the fields after 
         ((10**8, 600), 0, (10**8, 600)),
     ],
 )
-def test_only_the_pauses_are_kept(held, recorded_s, saved):
+def test_of_the_holds_only_the_pauses_are_kept(held, recorded_s, saved):
     record = ledger.Record(None)
     record.paused_s = recorded_s
     entries = {b"_jobs/a": Entry(record.encoded())}
@@ -32,5 +32,6 @@ def test_only_the_pauses_are_kept(held, recorded_s, saved):
 
     kept = {key: json.loads(entry.value) for key, entry in for_backup(entries).items()}
 
+    assert not ledger.Record(json.dumps(kept.pop(b"_jobs/a")).encode()).paused_s
     assert kept == ({b"_hold/a": [1, 0, *saved, *[0] * OTHERS]} if saved else {})
-    assert not for_backup(entries, b"_jobs/")
+    assert [*for_backup(entries, b"_jobs/")] == [b"_jobs/a"]
