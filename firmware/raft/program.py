@@ -231,12 +231,14 @@ class Node(Driver):
 
     def output(
         self, pin: int, lock: str, safe: int = 0, *, active_low=False, max_on_s=0, min_off_s=0,
-        proof=None, proof_s=3,
+        proof=None, proof_s=3, stop_on_overrun=True,
     ):  # fmt: skip
         """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
         _require_unstarted(self, "output")
         guard, key = self._guard or _standalone(), _checked(lock).encode()
-        output = guard.make_output(self, pin, key, safe, active_low, max_on_s, min_off_s)
+        output = guard.make_output(
+            self, pin, key, safe, active_low, max_on_s, min_off_s, stop_on_overrun
+        )
         if proof is not None:
             output.job.guard.add_proof(self, output, proof, proof_s)
         return output

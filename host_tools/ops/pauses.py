@@ -7,6 +7,7 @@ from host_tools.client import Client, jobs, schedules
 from host_tools.raftlib import control, hold_format, ledger
 
 FIELDS = hold_format.OWNER_S, hold_format.APP_S
+MAX_S = hold_format.STOPPED_S + 127  # A stop after overruns names its pin.
 LAG_S = 120  # A record repeats the pause of the holds, and the two are counted down separately.
 
 
@@ -78,5 +79,5 @@ def _fields(value: bytes | None) -> list[int]:
 def _longer(value: bytes | None, other: bytes | None) -> bytes:
     holds = _fields(value)
     for field in FIELDS:
-        holds[field] = min(max(holds[field], _fields(other)[field]), hold_format.FOR_EVER_S)
+        holds[field] = min(max(holds[field], _fields(other)[field]), MAX_S)
     return hold_format.encoded_holds(holds)

@@ -202,11 +202,11 @@ def test_far_too_many_keys_are_refused_before_one_is_read(desk, monkeypatch):
     assert "nothing was changed" in said and not read
 
 
-def test_count_says_that_a_key_no_longer_expires(desk):
+def test_count_refuses_a_key_that_expires(desk):
     desk.client.put("tries", "0", ttl_s=600)
 
-    assert "no longer expires" in desk.run("count", "tries").stderr
-    assert desk.run("count", "tries").stderr == ""
+    assert "--ttl 600" in desk.run("count", "tries", status=2).stderr
+    assert desk.client.ttls("tries") == {"tries": 600}
 
 
 def test_a_client_outlives_its_working_directory(desk, monkeypatch, tmp_path):

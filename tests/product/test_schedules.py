@@ -268,7 +268,7 @@ def test_a_full_store_stops_no_schedule_not_even_at_its_100000th_run(tmp_path):
 def test_a_record_that_was_overwritten_starts_no_run_early(tmp_path, value):
     with running(tmp_path, watering("every_s=10", 1), 1) as pump:
         ended(pump)
-        call(pump, "put", KEY, value)
+        pump.boards[0].node.own_kv.mirror(KEY, value.encode())  # A leader refuses that.
 
         assert ended(pump, 2).result == "done" and intervals_s(pump)[0] >= 10
 

@@ -221,6 +221,7 @@ def _roll_out(
             rollout = Rollout(
                 described, secrets, firmwares, force, at_once, report, baud,
                 change_outputs=change_outputs, cut_runs=cut_runs,
+                warn=lambda line: click.echo(f"warning: {line}", file=sys.stderr),
             )  # fmt: skip
             jobs = rollout.run(nodes, found, flashed)
     failed = [job for job in jobs if job.problem]

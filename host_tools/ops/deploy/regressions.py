@@ -27,7 +27,7 @@ OF_BOARD = (
 # comes of the sensors, the clocks or the stored values, whatever the version.
 UNRELATED = (
     "blocked", "late", "no_holder", "no_sensor", "no_time", "no_value", "unstable",
-    "clock", "differs", "misfit", "overdue",
+    "clock", "differs", "misfit", "overdue", "overrun",
 )  # fmt: skip
 SLIPS = "NameError", "TypeError", "AttributeError", "ImportError"  # Code causes these, not wires.
 NAME_CHARACTERS, ERROR_CHARACTERS = 20, 60  # A status may cut them to this length.

@@ -84,7 +84,9 @@ class Rollout:
         baud: int = flashing.BAUD,
         change_outputs: bool = False,
         cut_runs: bool = False,
+        warn: Callable[[str], None] = lambda line: None,
     ) -> None:
+        self._warn = warn
         self._baud = baud
         self._cluster = described
         self._secrets = secrets
@@ -123,6 +125,8 @@ class Rollout:
         danger = next(output_changes.dangers(outputs), "")
         if danger and not self._may_change_outputs:
             return [self._refused(node, asked, danger) for node in wanted]
+        for line in output_changes.announcements(outputs):
+            self._warn(line)
         members = [node for node in wanted if node in self._cluster.nodes]
         try:
             jobs = self._run_nodes(members, asked) if members else []

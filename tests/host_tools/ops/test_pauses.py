@@ -21,6 +21,7 @@ OTHERS = len(hold_format.NO_HOLDS[hold_format.APP_S + 1 :])  # the fields after 
         ((0, 600), 660, (0, 600)),
         ((0, 600), 9000, (9000, 600)),
         ((10**8, 600), 0, (10**8, 600)),
+        ((10**8 + 27, 0), 10**8 + 27, (10**8 + 27, 0)),
     ],
 )
 def test_of_the_holds_only_the_pauses_are_kept(held, recorded_s, saved):

@@ -7,7 +7,7 @@ from random import Random
 
 from host_tools.folders import FIRMWARE
 from tests.product import orders
-from tests.product.generated import apps, heating
+from tests.product.generated import apps, heating, tanks
 from tests.product.generated.diary import Relay
 from tests.product.generated.garden import Garden
 from tests.product.generated.mutants import GENERATED_MUTANTS
@@ -23,6 +23,8 @@ CLOCK_ERRORS_S = 12 * 3600, -3600, 600, -3 * 86400, 3650 * 86400
 
 def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None):
     """As `tests.product.seeds.simulate`."""
+    if seed % 18 == 16 and not mutant:
+        return tanks.simulate(seed, trace, firmware)
     random, began = Random(seed), time.process_time()
     plot, app, nodes, clients = plan(seed, random)
     with Garden(seed, app, nodes, clients, trace, firmware) as garden:
