@@ -13,6 +13,8 @@ The thresholds, some of which each board applies as it makes its status:
 - A job's `overrun` hides its other problems, and lasts until the owner unpauses it.
 - A job has `no_holder` if on every board it has returned, has given way, or can't take its lock;
   and while a board keeps the lock after a return.
+- A `load_failed` if two boards lack proof for the same pin, and either no other is ready for the
+  job, or its last run wasn't done. Those boards are then not named.
 - A task is `failing` after three exceptions within an hour, other than for an outage. That ends
   when it returns, or has run for 30 s more than twice the longest time between them. Rarer
   exceptions show only in `raftctl logs`, since they look like glitches of a task that works.
@@ -78,6 +80,7 @@ PHRASES = {
     "late": "hasn't started a run that is due",
     "unstable": "keeps changing boards",
     "no_proof": "has no proof that its load runs",
+    "load_failed": "gets no proof on any board, so its load has failed",
     "stuck": "sees its load run while no board drives it",
     "clock": "disagree",
     "misfit": "has a value that its app doesn't allow",
@@ -110,6 +113,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
     ids of the nodes that should be members.
     """
     voters, ids, problems = members["voters"], member_ids(members), []
+    lacks: list = []  # (subject, job, pins) for each board's `no_proof`
     everyone, sound = [], []  # The latter has (name, summary) of each board without a fault.
     voting = fit = 0
     for board in ids + list(clients):
@@ -125,6 +129,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
         else:
             sound.append((subject, one))
         problems += _board_problems(subject, one)
+        lacks += _lacks(subject, one)
         if one.gone_back and any([_is_left_behind(one, other) for other in summaries.values()]):
             problems.append((subject, "rolled_back"))
     problems += _non_members(ids, listed, summaries) + _replica_problems(summaries)
@@ -133,7 +138,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
         # No job is known to run then, so the jobs' own problems would add nothing.
         is_led = leader or any([one.leader and one.leader not in summaries for one in everyone])
         fault = "no_majority" if voting < needed else "slow" if is_led else "no_leader"
-        return _verdict(0, [("cluster", fault)] + problems, {})
+        return _verdict(0, [("cluster", fault)] + problems, {}, lacks)
     if last + 1 >= LAST_INDEX:
         problems.append(("cluster", "last_index"))
     for name in sorted({name for one in summaries.values() for name in one.misfits}):
@@ -146,10 +151,11 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
         for name, trouble in one.troubles
         if trouble.startswith("overrun ")
     }
+    problems = _with_failed_loads(problems, lacks, everyone, runs)
     problems += _job_problems(everyone, runs, has_unseen, stops)
     problems += _app_problems(sound, "time" in [problem[1] for problem in problems])
     spare = 0 if has_unseen else min(fit - needed, _fewest_able(everyone, sound) - 1)
-    verdict = _verdict(max(0, spare), problems, stops)
+    verdict = _verdict(max(0, spare), problems, stops, lacks)
     if MAY_ADD_MACHINE:
         verdict["text"] += _uncompared(summaries)
     return verdict
@@ -167,6 +173,39 @@ def _board_problems(board: str, one: "Summary") -> list:
         if state in PHRASES:
             problems.append(("sensor %s on %s" % (name, board), state))
     return problems
+
+
+def _lacks(board: str, one: "Summary") -> list:
+    """A board of 0.8.0 names no pins."""
+    return [
+        (
+            "job %s on %s" % (name, board),
+            name,
+            [text[6:] for job, text in one.troubles if job == name and text.startswith("lacks ")],
+        )
+        for name, trouble in one.troubles
+        if trouble == "no_proof"
+    ]
+
+
+def _with_failed_loads(problems: list, lacks: list, everyone: list, runs: dict) -> list:
+    """Name each load that has failed in the place of the boards that have tried it."""
+    failed: dict = {}  # by pin: its job
+    for _, name, pins in lacks:
+        others = [
+            job
+            for one in everyone
+            for job in one.jobs
+            if job[0] == name and (name, "no_proof") not in map(tuple, one.troubles)
+        ]
+        is_undone = runs.get(name, ("",))[0] in ("cut", "failed")
+        if is_undone or not any([_is_ready(job[1], job[2]) for job in others]):
+            for pin in pins:
+                if sum([one[1] == name and pin in one[2] for one in lacks]) > 1:
+                    failed.setdefault(pin, name)
+    cleared = [(one[0], "no_proof") for one in lacks if any([pin in failed for pin in one[2]])]
+    loads = [("pin %s of job %s" % (pin, failed[pin]), "load_failed") for pin in sorted(failed)]
+    return [problem for problem in problems if problem not in cleared] + loads
 
 
 def _is_left_behind(one: "Summary", other: "Summary") -> bool:
@@ -313,18 +352,21 @@ def _job_fault(jobs: list, has_unseen: bool, result: str, problem: str) -> str:
     return result if result in PHRASES else ""
 
 
-def _sentence(who: str, what: str, stops: dict) -> str:
+def _sentence(who: str, what: str, stops: dict, lacks: list) -> str:
+    for subject, _, pins in lacks:
+        if (subject, "no_proof") == (who, what) and pins:
+            return "%s %s (pin %s)" % (who, PHRASES[what], " or ".join(pins))
     if what != "overrun":
         return who + " " + PHRASES[what]
     phrase = PHRASES[what].replace("an output", "pin " + stops[who[4:]])
     return "%s %s (`raftctl jobs --unpause %s` ends that)" % (who, phrase, who[4:])
 
 
-def _verdict(spare: int, problems: list, stops: dict) -> dict:
+def _verdict(spare: int, problems: list, stops: dict, lacks: list) -> dict:
     """stops: by job, the pin whose overruns have stopped it."""
     text = "Healthy."
     if problems:
-        sentences = [_sentence(who, what, stops) for who, what in problems]
+        sentences = [_sentence(who, what, stops, lacks) for who, what in problems]
         text = "Not healthy: %s." % "; ".join(sentences)
     if not problems or problems[0][0] != "cluster":
         text += " The cluster survives %s more failure%s." % (spare or "no", "s" * (spare != 1))

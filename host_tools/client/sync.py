@@ -224,6 +224,10 @@ class Client(Asking):
         """Other threads may use the client meanwhile."""
         time.sleep(seconds)
 
+    def _utc(self) -> float:
+        """This computer's time of day. A simulated one has its own."""
+        return time.time()
+
     def _client_statuses(self, timeout: float) -> dict[int, dict[str, Any]]:
         """Of the client boards that are awake and answer. A credential reaches none."""
 

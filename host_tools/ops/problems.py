@@ -61,6 +61,7 @@ TABLE = {
         "exceeding `max_on_s`, as with a stuck sensor: see `raftctl logs BOARD`",
         "no_proof": "check that board's relay, the load and the sensor; then try the board with "
         "`raftctl jobs --run NAME --on BOARD`, or restart it",
+        "load_failed": "check that load, its supply and the sensor; its next proof ends this",
         "stuck": "a relay's contact may have welded: cut the load's power, and check every relay "
         "and the sensor",
     },

@@ -22,6 +22,7 @@ class Output:
     max_on_ms = rest_ms = 0  # its `max_on_s` and `min_off_s`
     stops_job = True  # its `stop_on_overrun`
     skipped_ms = 0  # for which it would have been on, while a resumed run is replayed
+    bars = 0  # a bit for each pin whose failed load keeps it off (failed_load.py)
 
     def __init__(self, guard, number: int, job, safe: int, active_low: bool) -> None:
         self._guard = guard
@@ -81,7 +82,7 @@ class Output:
 
     def switch_on(self) -> None:
         """Now, or when `min_off_s` allows it. Raises LockLost."""
-        if self.limits and not (self.is_active or self.limits.may_switch_on()):
+        if self.bars or self.limits and not (self.is_active or self.limits.may_switch_on()):
             return
         if not self.activate():
             raise LockLost("pin %d stays off: its lock is lost" % self.number)

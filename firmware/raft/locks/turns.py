@@ -29,8 +29,11 @@ async def wait(job, taking) -> None:
     is_released = bool(value) and not holder_in(value)[2]
     while ticks_diff(ticks_ms(), began) < _delay_ms(job, is_released):
         await sleep_ms(READ_MS if IS_CLIENT else LOOK_MS)
-        if await taking.look() != value:
-            return
+        seen, value = value, await taking.look()
+        if value != seen:
+            if holder_in(value)[2] or not _sits_out(job):
+                return
+            began = ticks_ms()  # The holder has given way, and this board still comes last.
 
 
 def _sits_out(job) -> bool:

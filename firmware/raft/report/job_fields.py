@@ -9,6 +9,8 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
     troubles = [(key.decode(), _trouble(jobs[key], now_ms)) for key in jobs]
     troubles = [one for one in troubles if one[1]]
     for key, job in jobs.items():
+        # These come first, since a job's last trouble is the one that counts.
+        troubles = [(key.decode(), "lacks %d" % pin) for pin in _lacking(job)] + troubles
         if job.overrun_pin is not None:
             troubles.append((key.decode(), "overrun %d" % job.overrun_pin))
     if troubles:
@@ -25,6 +27,14 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
     if stops:
         found["stops"] = stops
     return found
+
+
+def _lacking(job) -> list:
+    """The pins whose loads may have kept its proof away (board/app/proof.py)."""
+    mask = 0
+    for proof in getattr(job.node, "proofs", ()) if job.fault else ():
+        mask |= proof.lacking if job in proof.jobs else 0
+    return [pin for pin in range(64) if mask >> pin & 1] if mask else []
 
 
 def _activity(job) -> list:

@@ -72,6 +72,7 @@ INSIDE = {
 # With these an app has tasks that aren't the node's to start (board/supervision/watched.py).
 CREATING_TASKS = {"create_task", "gather", "serve", "start_server", "wait_for", "wait_for_ms"}
 LIMITING = {"max_on_s", "min_off_s"}
+RUN_OPTIONS = "min_off_s", "proof"  # of an output, for which runs need more code
 LOCKING = {"lock", "exclusive", "schedule"}
 TIMING = {
     "at",
@@ -104,6 +105,7 @@ class Features:
     creates_tasks: it has tasks of its own. limits_outputs: by `max_on_s` or `min_off_s`.
     timing: those of TIMING that it uses. has_clock: the time of day is loaded at the start.
     rotates, has_proof: it names the arguments `rotate` and `proof`.
+    output_options: those of RUN_OPTIONS that its outputs may have.
     """
 
     parts: tuple[str, ...] = ()
@@ -119,6 +121,7 @@ class Features:
     has_clock: bool = False
     rotates: bool = False
     has_proof: bool = False
+    output_options: tuple[str, ...] = ()
 
 
 def computes_names(usage: Usage) -> bool:
@@ -193,6 +196,11 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
         has_clock,
         bool(LOCKING & named) and "rotate" in usage.texts | usage.opaque,
         "output" in parts and "proof" in usage.texts | usage.opaque,
+        tuple(
+            name
+            for name in RUN_OPTIONS
+            if everything or name in usage.texts | usage.opaque or ("output", "*") in usage.passed
+        ),
     )
 
 

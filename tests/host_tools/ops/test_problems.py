@@ -52,6 +52,9 @@ CASES = {
     "diverged": {node: {"machines": [False, "", node]} for node in (1, 2)},
     "no_holder": {2: {"jobs": {"pump": ["done", 0, ""]}}},
     "overrun": {2: PUMP | {"troubles": [["pump", "overrun 26"]]}},
+    "load_failed": {
+        node: PUMP | {"troubles": [["pump", "lacks 26"], ["pump", "no_proof"]]} for node in (2, 3)
+    },
     "blocked": {2: {"jobs": {"pump": ["running", 0, "the store is full", 0, 0]}}},
     "clock": {2: {"doubted": ["sntp", "owner", 900]}},
     "misfit": {2: {"settings": [True, "dose"]}},

@@ -7,7 +7,7 @@ from random import Random
 
 from host_tools.folders import FIRMWARE
 from tests.product import orders
-from tests.product.generated import apps, heating, tanks
+from tests.product.generated import apps, heating, steps, tanks
 from tests.product.generated.diary import Relay
 from tests.product.generated.garden import Garden
 from tests.product.generated.mutants import GENERATED_MUTANTS
@@ -41,6 +41,8 @@ def plan(seed, random):
     """(what happens, the app, the numbers of nodes and of client boards)"""
     if seed % 9 in (5, 7):
         return heating.plan(random)
+    if seed % 9 == 4 and seed > 23:
+        return steps.plan(random)
     app = apps.generate(random)
     nodes, clients = random.choice(SHAPES)
     if app.programs[0].pump == "own":  # a borrower needs both locks on one board
