@@ -10,6 +10,7 @@ from board.radio.health import Health
 from board.record import FAILURE_FILE
 from board.storage.checkpoint import save_checkpoints
 from raft.interpreter import (
+    APP_CREATES_TASKS,
     IS_CLIENT,
     MAY_JOIN,
     MAY_USE_CLOCK,
@@ -47,7 +48,8 @@ JOIN_POLL_MS = 20
 async def open_node(board: "Board", node: "Node", has_app: bool) -> None:
     """Raises what `Node.open` raises."""
     parts = _start_parts(board, node)
-    _open_log(node)  # The radio joins its network meanwhile.
+    if not (APP_CREATES_TASKS and node.core):  # see board/app/hosted.py
+        _open_log(node)  # The radio joins its network meanwhile.
     health = _watch_links(board, node)
     await _wait_for_network(board, node)
     if WAKES_LATE and free_heap() is not None:  # This is a chip, and no computer.

@@ -57,7 +57,7 @@ ON_DEMAND = (
     "board.storage.replay "
     "board.supervision.blocked board.supervision.halt board.supervision.reboot "
     "board.supervision.dead_tasks board.supervision.self_restart "
-    "raft.api.mistakes raft.api.opening raft.api.session raft.api.unapplied "
+    "raft.api.first_copy raft.api.mistakes raft.api.opening raft.api.preview raft.api.session "
     "raft.capacity.overfull raft.capacity.publisher raft.capacity.review raft.capacity.table "
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
     "raft.consensus.trust raft.consensus.upkeep "

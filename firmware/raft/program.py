@@ -65,6 +65,7 @@ class Node(Driver):
     is_served = False  # whether the app has called `serve`
     known_jobs: "dict[bytes, Job] | None" = None  # type: ignore[assignment] # until it has a job
     _shared: "Any" = None  # what `from_config` has returned
+    _open_early: "Any" = None  # opens the log before the task of `serve` has had its turn
     _failures = 0  # of leader-only tasks, in a row
 
     def __init__(self, config, machine=None, events=None, device=None, supervisor=None, guard=None):
@@ -81,9 +82,9 @@ class Node(Driver):
         if MAY_DECLARE:
             self.declared: Any = ()  # settings.declared.Declared, once the app has a setting
         if not IS_CLIENT:
-            self._started_with = 0  # the last index of its log at the start
-            self._unapplied: "list | None" = None  # the keys in its uncommitted end, if known
-            self._has_searched = False
+            self._started_with = MAX_NUMBER  # the last index of its log at the start, once known
+            self._previews: tuple = ()  # see api/preview.py
+        self._is_loading = False  # whether the app's tasks wait for the copy (api/first_copy.py)
         self.timeout_ms = TIMEOUT_MS
         self._client = self._lock_session = None
         self.takings = []  # of locks, all that aren't over (locks/locking.py)
@@ -91,7 +92,7 @@ class Node(Driver):
         self.supervisor = supervisor or Node.deployed_on
         self._guard = guard or Node.deployed_on
         self.runner = None
-        self._waiting = []  # (name, function, args): to be started then
+        self._waiting = []  # (name, function, args, whether it needs the copy): to be started then
 
     @classmethod
     def from_config(cls):
@@ -132,6 +133,7 @@ class Node(Driver):
         """The dict of that name (shared.Dict)."""
         from raft.shared import Dict
 
+        self._is_loading |= not self.runner
         return Dict(self, _checked(name) + "/")
 
     def setting(self, name, default, *, min=None, max=None, unit=None, options=None):
@@ -141,7 +143,7 @@ class Node(Driver):
         from raft.settings.form import row_of
 
         row = row_of(name, default, min, max, unit, options)
-        self.declared = self.declared or Declared(self)
+        self.declared, self._is_loading = self.declared or Declared(self), True
         return self.declared.add_setting(row)
 
     def reading(
@@ -158,6 +160,7 @@ class Node(Driver):
         """The counter of that name (shared.Counter)."""
         from raft.shared import Counter
 
+        self._is_loading |= not self.runner
         return Counter(self, _checked(name).encode())
 
     def lock(self, name, ttl_s=10):
@@ -292,18 +295,20 @@ class Node(Driver):
             return None if query[:1] != b"\0" else self.cached().store.query(query[1:])
         return self.sessions.machine.query(query)
 
-    def _is_outdated(self, key: bytes) -> bool:
-        """Whether the local copy of that key may be older than it was before the node's start."""
-        if IS_CLIENT or self.applied >= self._started_with:
+    def _is_behind(self) -> bool:
+        """Whether its flash may have later values than its copy (api/preview.py)."""
+        if IS_CLIENT:
             return False
-        if min(self.age_ms(), self.stale_ms()) < MAX_NUMBER:
+        if self._open_early and not self.core:
+            self._open_early()
+        if not self.core or self._is_stopped or self.sessions.machine.default is not self.own_kv:
             return False
-        if not self._has_searched and self.applied == self.core.commit:
-            from raft.api.unapplied import unapplied_keys
-
-            self._has_searched = True
-            self._unapplied = unapplied_keys(self.core)
-        return self._unapplied is None or key in self._unapplied
+        if self.applied < self._started_with and min(self.age_ms(), self.stale_ms()) >= MAX_NUMBER:
+            return True
+        if not (self.compaction.restored or self._is_amid):
+            return True
+        self._previews = ()
+        return False
 
     def local_age_s(self) -> float:
         """The seconds since the local copy was last known to be current; infinite if it never was.
@@ -364,7 +369,7 @@ class Node(Driver):
 
     def task(self, function):
         """Run the coroutine function beside the node; a decorator, too."""
-        self.beside(_name(function), function)
+        self._start_loaded(_name(function), function)
         return function
 
     def on_role(self, call):
@@ -378,7 +383,7 @@ class Node(Driver):
             raise _only_on_nodes("on_role")
         if not SMALL_HEAP:
             _require_function(call)
-        self.beside("on_role", self._tell_program, call)
+        self._start_loaded("on_role", self._tell_program, call)
         return call
 
     def leader_only(self, function):
@@ -412,15 +417,26 @@ class Node(Driver):
         self.runner = runner
         if not IS_CLIENT and self.core:
             self._started_with = self.core.log.last
-        for name, function, args in self._waiting:
-            runner.start_app(name, function, args)
-        self._waiting = []
+        tasks, self._waiting = self._waiting, []
+        for name, function, args, needs_copy in tasks:
+            (self._start_loaded if needs_copy else self.beside)(name, function, *args)
+        if self._is_loading:
+            from raft.api.first_copy import start_tasks
+
+            runner.start("first_copy", start_tasks, self)
 
     def beside(self, name, function, *args):
         if self.runner:
             self.runner.start_app(name, function, args)
         else:
-            self._waiting.append((name, function, args))
+            self._waiting.append((name, function, args, False))
+
+    def _start_loaded(self, name: str, function: "Any", *args: object) -> None:
+        """As `beside`, for code of the app that may read the local copy at once."""
+        if self._is_loading or not self.runner:
+            self._waiting.append((name, function, args, True))
+        else:
+            self.beside(name, function, *args)
 
     def do(self, call, *args):
         began = ticks_ms()

@@ -7,6 +7,7 @@ import struct
 from hashlib import sha256
 
 from raft.fsm.machines import EXPIRING
+from raft.interpreter import IS_CLIENT
 from raft.kv import (
     ABSENT,
     ADD,
@@ -192,8 +193,12 @@ def own_value(node, key):
 
 
 def shown_value(node, key: bytes):
-    """The same as an app may see it: None while the node has yet to replay a later value."""
-    return None if node._is_outdated(key) else own_value(node, key)
+    """The same as an app sees it: the latest that the node has, even if it has yet to apply it."""
+    if not IS_CLIENT and node._is_behind():
+        from raft.api.preview import latest_value
+
+        return latest_value(node, key)
+    return own_value(node, key)
 
 
 def _command(kind, key):

@@ -1,8 +1,8 @@
 """What the programs of all nodes share: dicts and counters.
 
 What isn't awaited is read from the node's own copy: at once, and perhaps old, for a node that is
-cut off doesn't know what it misses; while a snapshot is read back, keys may be missing there. What
-is awaited asks the leader, and may raise what `client.Client` does: NotCommitted, Unknown, OSError.
+cut off doesn't know what it misses. What is awaited asks the leader, and may raise what
+`client.Client` does: NotCommitted, Unknown, OSError.
 A write with `wait=True` outlasts an outage, and takes effect once.
 """
 
@@ -74,7 +74,7 @@ class Dict:
 
     def on_change(self, call):
         """Call `call(key, value)`, which may be a coroutine function, for all of `changes`."""
-        self._node.beside("on_change", self.changes().call_each, call)
+        self._node._start_loaded("on_change", self.changes().call_each, call)
         return call
 
     # The cluster

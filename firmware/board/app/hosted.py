@@ -7,7 +7,13 @@ coroutine. Loaded only for such apps.
 import asyncio
 
 from board.supervision.tasks import STEP_MS
-from raft.interpreter import IS_CPYTHON, sleep_ms
+from raft.interpreter import IS_CLIENT, IS_CPYTHON, sleep_ms
+from raft.loader import BEFORE_OPEN, end_stage
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from board.start import Board
+    from raft.program import Node
 
 
 def start(board, lives, node, serve):
@@ -22,7 +28,23 @@ def start(board, lives, node, serve):
         task = asyncio.create_task(_serve(board, node, serve))
         lives.running = running
         board.resume = lambda: asyncio.run(_until(task.done))
+        if not IS_CLIENT:
+            node._open_early = lambda: _open_log(board, node)
     return _until(node.is_stopped)
+
+
+def _open_log(board: "Board", node: "Node") -> None:
+    """The app reads a value before the node's task has had its turn, and a read can't wait."""
+    from board.stages import _open_log as open_log
+
+    try:
+        end_stage(BEFORE_OPEN)
+        node.events = board.events
+        if board.lives.trial:
+            node.about["trial"] = True
+        open_log(node)
+    except Exception as e:
+        board.crash(e)
 
 
 async def _serve(board, node, serve) -> None:

@@ -71,6 +71,7 @@ class Feed:
                 await sleep_ms(LOOK_MS)
 
     async def call_each(self, call) -> None:
+        self._looks = self._looks or START_LOOKS - 1  # This task's start has waited already.
         async for key, value in self:
             try:
                 result = call(key, value)
@@ -125,23 +126,28 @@ class Feed:
             self._paused = ()
         else:
             found = {key: (-1, bytes((len(key),)) + key) for key in self._reported}
-            records = (self._store if IS_CLIENT else self._node.sessions.machine.default).snapshot()
+            store = self._store if IS_CLIENT else self._node.sessions.machine.default
+            is_behind = not IS_CLIENT and self._node._is_behind()
+            records = self._latest_records() if is_behind else store.snapshot()
         if not SMALL_HEAP:
             left, records = STEP_KEYS, iter(records)
         for record in records:
             if has_prefix(record, self._prefix):
                 _, key, value = self._changes().read((1, record))
                 found[key] = 1, record  # no copy of the whole store
-                is_known = not even_unchanged and self._reported.get(key) == _checksum(value)
-                if is_known or self._node._is_outdated(key):
+                if not even_unchanged and self._reported.get(key) == _checksum(value):
                     del found[key]
             if not SMALL_HEAP:
                 left -= 1
-                # A node that caught up during a pause would no longer hide the outdated records.
-                if not left and (IS_CLIENT or self._node.applied >= self._node._started_with):
+                if not left:
                     self._paused = even_unchanged, found, records
                     return
         self._found = [found[key] for key in sorted(found)]
+
+    def _latest_records(self) -> list:
+        from raft.api.preview import latest_records
+
+        return latest_records(self._node, self._prefix)
 
 
 def _checksum(value) -> int:

@@ -22,6 +22,10 @@ from raft.storage.note_file import NoteFile
 from raft.wakeup import wake_all
 from raft.wire.udp import ANY, Endpoint, loopback_of
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
+
 BOARD_KEYS = "board", "deployed", "wifi"  # of a configuration; only board/ acts on them
 MIN_SECTORS, MAX_SECTORS = 64, 65528  # the journal counts them in 16 bits
 HINT_MS = 15000  # until a node says that it lacks a leader, or the time of day
@@ -100,26 +104,60 @@ async def _until_signal(node, serving, signals) -> None:
 def host(node, serve):
     """Await it: the same, in the caller's event loop. Only the first call starts the node."""
     was_served, node.is_served = node.is_served, True
-    return _until_stopped(node) if was_served else _serve(node, serve)
+    if was_served:
+        return _until_stopped(node)
+    log = _Log(node)
+    node._open_early = log.open_once
+    return _serve(node, serve, log)
 
 
-async def _serve(node, serve) -> None:
+class _Log:
+    """A node's log. Its task opens that, or else a read of the app that comes before."""
+
+    def __init__(self, node: "Any") -> None:
+        self.founders = [] if node.core else _founders(node._given[2])
+        self._node = node
+        self._files: "FileDevice | None" = None
+        self._notes: "NoteFile | None" = None
+        self._lock: "FolderLock | None" = None
+        self._error: "Exception | None" = None
+
+    def open_once(self) -> None:
+        """Raises ConfigError, StoreError or OSError, also at each further call."""
+        if not (self._error or self._node.core):
+            try:
+                self._open_log(self._node)
+            except Exception as e:
+                self._error = e
+        if self._error:
+            raise self._error
+
+    def _open_log(self, node: "Any") -> None:
+        _check(node)
+        if path := _folder(node):
+            make_folder(path)
+            self._lock = FolderLock(path)
+            self._files, self._notes = FileDevice(path, _sectors(node)), NoteFile(path)
+            _open_files(node, self._files, self._notes)
+        else:
+            node.open(node.log_device)
+
+    def close(self) -> None:
+        if self._files and self._notes:
+            self._files.close()
+            self._notes.close()
+        if self._lock:
+            self._lock.unlock_folder()
+
+
+async def _serve(node, serve, log: _Log) -> None:
     runner = runner_for(node.events)
-    runner.node, files, notes, lock = node, None, None, None
-    founders = [] if node.core else _founders(node._given[2])
+    runner.node = node
     try:
-        if not node.core:
-            _check(node)
-            if path := _folder(node):
-                make_folder(path)
-                lock = FolderLock(path)
-                files, notes = FileDevice(path, _sectors(node)), NoteFile(path)
-                _open_files(node, files, notes)
-            else:
-                node.open(node.log_device)
+        log.open_once()
         node.about["library"] = True
         node.begin(runner)
-        runner.start("hints", _print_hints, node, founders)
+        runner.start("hints", _print_hints, node, log.founders)
         await serve()
     except Exception as e:
         if not node.is_stopped():  # a caller that never awaits this task must still see it
@@ -134,11 +172,7 @@ async def _serve(node, serve) -> None:
             node._begin_step()  # which never ends, so `leave` can't reach the log either
             if node.service:
                 wake_all(node.service.sleepers)
-            if files and notes:
-                files.close()
-                notes.close()
-            if lock:
-                lock.unlock_folder()
+            log.close()
         await _end_jobs(node)
 
 

@@ -51,7 +51,7 @@ class Declared:
     def status_fields(self) -> dict:
         """`settings`: whether the store has the declarations, then names whose values don't fit."""
         fields: list = [self._is_published]
-        for setting in self.all:
+        for setting in () if self._node._is_behind() else self.all:
             try:
                 setting()
             except ValueError:

@@ -30,5 +30,5 @@ def declare_reading(
     if tolerance is not None:
         reading.allowed_difference = tolerance
     if measure:
-        node.beside(row[NAME], reading.take_samples, measure)
+        node._start_loaded(row[NAME], reading.take_samples, measure)
     return reading

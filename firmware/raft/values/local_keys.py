@@ -16,27 +16,33 @@ COPY_BYTES = 48  # The heap that a key in a list takes beyond its length, at mos
 def texts(node: "Node", prefix: str) -> "Iterator[str]":
     """Yield the keys that have the prefix, without it and in order."""
     store, start = _store(node), prefix.encode()
-    if not store:
+    if not IS_CLIENT and node._is_behind():
+        from raft.api.preview import latest_keys
+
+        keys: "Iterable[bytes]" = latest_keys(node, start)
+    elif not store:
         keys = _by_pages(node, start)
     elif SMALL_HEAP:
         keys = _by_sorting(node, store, start)
     else:
         keys = _by_index(node, start)
-    return _shown(node, keys, start)
+    return _shown(keys, start)
 
 
 def count_texts(node: "Node", prefix: str) -> int:
     store, start = _store(node), prefix.encode()
+    if not IS_CLIENT and node._is_behind():
+        store = None
     if store and SMALL_HEAP:
-        return _length(_shown(node, _scan(store, start), start))
-    if not SMALL_HEAP and store and (IS_CLIENT or node.applied >= node._started_with):
+        return _length(_shown(_scan(store, start), start))
+    if not SMALL_HEAP and store:
         count = 0
         for keys in store.key_order.batches(start, b""):
             try:
                 b" ".join(keys).decode()  # One call checks that the whole batch is text.
                 count += len(keys)
             except UnicodeError:
-                count += _length(_shown(node, keys, start))
+                count += _length(_shown(keys, start))
         return count
     return _length(texts(node, prefix))
 
@@ -56,14 +62,13 @@ def _store(node: "Node") -> "KeyValue | None":
     return store if hasattr(store, "_buckets") else None
 
 
-def _shown(node: "Node", keys: "Iterable[bytes]", prefix: bytes) -> "Iterator[str]":
+def _shown(keys: "Iterable[bytes]", prefix: bytes) -> "Iterator[str]":
     for key in keys:
         try:
             text = key[len(prefix) :].decode()
         except UnicodeError:
             continue  # Another client has written it: a dict has only keys that are text.
-        if not node._is_outdated(key):
-            yield text
+        yield text
 
 
 def _by_index(node: "Node", prefix: bytes) -> "Iterator[bytes]":

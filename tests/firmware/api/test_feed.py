@@ -18,8 +18,8 @@ def test_writes_during_the_first_search_are_reported(history_bytes):
         store.mirror(key.encode(), value)
     store.on_change = (changes := Changes(history_bytes, 1)).add
     node = SimpleNamespace(
-        default=store, changes=changes, applied=1, index=0, restored=True, _started_with=0,
-        keep_changes=lambda: None, age_ms=lambda: 0, _is_outdated=lambda key: False,
+        default=store, changes=changes, applied=1, index=0, restored=True,
+        keep_changes=lambda: None, age_ms=lambda: 0, _is_behind=lambda: False,
     )  # fmt: skip
     node.core = node.compaction = node.sessions = node.machine = node.store = node.snapshot = node
 

@@ -18,8 +18,6 @@ ROOM = 100_000
 class Cluster:
     """A node and its client in one: its own copy has all at once."""
 
-    applied, _started_with, hidden = 0, 0, b""
-
     def __init__(self):
         self.store = self.machine = Machines(KeyValue(ROOM))
         self.sessions = self
@@ -32,8 +30,8 @@ class Cluster:
     def local(self, query):
         return self.store.query(query)
 
-    def _is_outdated(self, key):
-        return key == self.hidden
+    def _is_behind(self):
+        return False
 
     # A client
 
@@ -243,6 +241,3 @@ def test_len_and_iteration_agree_on_many_keys() -> None:
     for key in b"settings/5\xff", b"settings", b"settings0":
         cluster.put(key, b"/")
     assert shared.keys() == names and len(shared) == 150
-
-    cluster._started_with, cluster.hidden = 1, b"settings/0"
-    assert shared.keys() == names[1:] and len(shared) == 149

@@ -24,8 +24,7 @@ def node(request, monkeypatch):
         applied=9,
         local=machine.query,
         apply=lambda command: machine.apply(command, 0),
-        _started_with=0,
-        _is_outdated=lambda key: False,
+        _is_behind=lambda: False,
     )
 
 

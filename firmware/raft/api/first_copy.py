@@ -1,0 +1,52 @@
+"""Holds the app's tasks back until the board has its settings, dicts and counters. Loaded for that.
+
+A task often looks at a setting once and then sleeps, so its first look must not be too early.
+"""
+
+from raft.interpreter import IS_CLIENT, sleep_ms
+from raft.wire.messages import MAX_NUMBER
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.program import Node
+
+POLL_MS = 20
+ALONE_MS = 3000  # without a leader; then the board goes by its own log (preview.py)
+BLANK_MS = 10000  # the same on a board that has nothing of its own: a new one, or a client
+# With a leader, a board catches up unless the store or the cache is too small for it.
+CATCH_UP_MS = 10000 if IS_CLIENT else 60000
+WATCHES_MS = 50  # for the first calls of `on_change`, whose values a task may need
+
+
+async def start_tasks(node: "Node") -> None:
+    await _wait(node)
+    for task in node._waiting:
+        if task[0] == "on_change":
+            node.beside(task[0], task[1], *task[2])
+    later = [task for task in node._waiting if task[0] != "on_change"]
+    has_watches, node._waiting = len(later) < len(node._waiting), later
+    if has_watches:
+        await sleep_ms(WATCHES_MS)
+    node._is_loading = False
+    while node._waiting:
+        task = node._waiting.pop(0)
+        node.beside(task[0], task[1], *task[2])
+
+
+async def _wait(node: "Node") -> None:
+    alone_ms = ALONE_MS if node.core.term else BLANK_MS
+    led_ms, then_ms = CATCH_UP_MS, node.events.uptime()
+    while alone_ms > 0 and led_ms > 0 and not _is_current(node):
+        await sleep_ms(POLL_MS)
+        passed_ms = node.events.uptime() - then_ms
+        then_ms += passed_ms
+        if node.core.leader or not IS_CLIENT and node.applied < node.core.commit:
+            led_ms -= passed_ms
+        else:
+            alone_ms -= passed_ms
+
+
+def _is_current(node: "Node") -> bool:
+    if IS_CLIENT:
+        return not node.cache or node.cache.is_current
+    return bool(node.compaction.restored and node.stale_ms() < MAX_NUMBER)
