@@ -106,3 +106,35 @@ def test_a_key_of_the_user_with_the_same_name_is_left_alone(tmp_path):
         until(pump, lambda: named(boards))
 
         assert client.get("_sensors/air") == b"mine"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bounds", ["", "min=-2000,", "max=100000,"])
+@pytest.mark.parametrize(
+    ("samples", "values", "faulty"),
+    [
+        ((12, 1, 1.5), (1, 1.5), [0]),
+        ((12, 1), (12,), [1]),
+        ((1013.2, 980.1, 981), (980.1, 981), []),
+        ((21, 15, 15.5), (15, 15.5), []),
+        ((0, 1, 1), (1,), []),
+        ((1, 0, 1), (1,), []),
+        ((0.1, -0.9, 1.2), (0.1,), []),
+        ((20000, 24000, 17000), (20000,), []),
+        ((20000, 21000, 21100), (21000, 21100), []),
+        ((0, 2), (0,), []),
+    ],
+)
+def test_sensors_without_a_range_are_compared_on_any_scale(
+    tmp_path, bounds, samples, values, faulty
+):
+    program = PROGRAM.replace("tolerance=5,", bounds)
+    with running(tmp_path, program.replace("35", str(samples[0])), len(samples) - 1, True) as pump:
+        pump.simulation.run(15)
+        boards = sorted(pump.boards, key=lambda board: not board.node.air.is_source())
+        measure(boards, *samples)
+        for _ in range(70):
+            pump.simulation.run(1)
+            assert {*named(boards)} <= {*faulty}
+
+        assert boards[0].node.air.value in values and named(boards) == faulty

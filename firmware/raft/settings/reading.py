@@ -36,6 +36,7 @@ OUTAGE_MS = 5000  # A copy that is older than this has lost its leader.
 MAX_WAIT_MS = 600000  # A scheduled run waits at most this long for a first value.
 WARM_UP_MS = 15000  # A sensor may fail for this long after power-on, and still be sound.
 VALUE_BYTES = 32  # A value is padded to this length, so that a full store can still replace it.
+MARGIN, SHARE = 3, 3  # Without a tolerance, sound sensors differ by less than 3 and a third.
 NEVER_MS = -(1 << 29)
 MISTAKES = NameError, AttributeError, ImportError, KeyError  # in an app; no sensor causes these
 
@@ -59,7 +60,7 @@ def sample_in(row: tuple, stored: "bytes | None") -> tuple:
 class Reading:
     """See `Node.reading`. row: its declaration. Times are this board's uptimes."""
 
-    _stored = _number = None
+    _stored = _number = _compared = None
     own_sample: tuple = ()  # the latest sample of this board, and its time
     writer = _age_s = seen_ms = 0  # of the stored value; the last is when it arrived here
     # When the stored value was measured at the earliest, and when the copy was last known current
@@ -85,7 +86,7 @@ class Reading:
     outvoted_number: "float | None" = None  # its sample at that time
     sensor_task: "Task | None" = None  # that reports the samples, or did so before this start
 
-    def __init__(self, node: "Node", row: tuple, tolerance: float = LIMIT) -> None:
+    def __init__(self, node: "Node", row: tuple, tolerance: "float | None" = None) -> None:
         self.node = node
         self.row = row
         self._refreshed_ms = 0
@@ -170,6 +171,8 @@ class Reading:
             # When all others have failed, a sensor that isn't stuck is better than none.
             if self.is_outvoted and self.value is None and number != self.outvoted_number:
                 self.is_outvoted = bool(self.awaited_ms)
+        elif self.allowed_difference is None:
+            self._compare_unscaled(number, shared, sampled_ms)
         elif abs(number - shared) <= self.allowed_difference:
             self._agreed_ms, self.is_outvoted = sampled_ms, False
         self._agreed_ms = max(self._agreed_ms, self._sensor_ms)
@@ -180,6 +183,19 @@ class Reading:
             return self._fails_from_start() and fault or "starting"
         # The shared value lags, so only a lasting difference counts.
         return "differs" if self.is_outvoted or self.differed_ms() >= self.max_age_ms else "ok"
+
+    def _compare_unscaled(self, number: float, shared: float, sampled_ms: int) -> None:
+        """Only a gross difference is a fault on any scale.
+
+        But the source may be stuck if it doesn't change at all. A smaller difference then counts
+        for long enough to start a vote, and never for so long that the verdict names a sensor.
+        """
+        gap = abs(number - shared)
+        if gap <= MARGIN + max(abs(number), abs(shared)) / SHARE:
+            is_suspect = shared == self._compared and (gap >= 1 or 10 * gap > abs(shared))
+            since_ms = sampled_ms - is_suspect * self.max_age_ms * 3 // 4
+            self._agreed_ms, self.is_outvoted = max(self._agreed_ms, since_ms), False
+        self._compared = shared
 
     def differed_ms(self) -> int:
         """For how long this board's samples have differed from the shared value."""

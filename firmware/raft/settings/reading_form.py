@@ -38,10 +38,10 @@ def checked_row(
     return name, unit or None, low, high, max_age_s
 
 
-def usual_tolerance(row: tuple) -> float:
-    """A tenth of the declared range. Without one, no difference is known to be too large."""
+def usual_tolerance(row: tuple) -> "float | None":
+    """A tenth of the declared range. None without one: see `Reading._compare_unscaled`."""
     _, _, low, high, _ = row
-    return MAX_BOUND if low is None or high is None else (high - low) / 10
+    return None if low is None or high is None else (high - low) / 10
 
 
 def known_reading(node: "Node", row: tuple) -> "Reading | None":

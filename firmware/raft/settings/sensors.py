@@ -137,12 +137,15 @@ def _side(reading: "Reading", claim: float) -> int:
     own, shared = reading.own_sample, reading.value
     if not own or shared is None or reading.elapsed_ms(own[1]) >= reading.max_age_ms:
         return 0
-    if abs(own[0] - claim) <= reading.allowed_difference:
+    allowed = reading.allowed_difference
+    if allowed is None:  # A sample counts for the side to which it is much nearer.
+        allowed = abs(claim - shared) / 3
+    if abs(own[0] - claim) <= allowed:
         # One bad sample must not help a stuck sensor to win.
         return FOR_CLAIM * (reading.differed_ms() >= reading.max_age_ms // 4)
     # The last sample of a sensor that has died must not outvote one that still follows a change.
     is_current = reading.elapsed_ms(own[1]) < reading.max_age_ms // 3
-    return FOR_SOURCE * (is_current and abs(own[0] - shared) <= reading.allowed_difference)
+    return FOR_SOURCE * (is_current and abs(own[0] - shared) <= allowed)
 
 
 def _has_won(fields: list, side: int) -> bool:
