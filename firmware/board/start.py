@@ -120,6 +120,12 @@ class Board:
 
         return start(self, self.lives, node, serve)
 
+    def open_log(self, node) -> None:
+        """Take that stage of the start ahead of the others (board/app/hosted.py)."""
+        from board.stages import _open_log
+
+        _open_log(node)
+
     def make_output(self, *arguments):
         """See `Node.output`. From the first call on, the guard feeds the watchdog."""
         from board.app.guard import Guard

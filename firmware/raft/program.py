@@ -310,6 +310,11 @@ class Node(Driver):
         self._previews = ()
         return False
 
+    def _latest_keys(self, prefix: bytes) -> "list[bytes]":
+        from raft.api.preview import latest_keys
+
+        return latest_keys(self, prefix)
+
     def local_age_s(self) -> float:
         """The seconds since the local copy was last known to be current; infinite if it never was.
 

@@ -7,7 +7,6 @@ import struct
 from hashlib import sha256
 
 from raft.fsm.machines import EXPIRING
-from raft.interpreter import IS_CLIENT
 from raft.kv import (
     ABSENT,
     ADD,
@@ -190,15 +189,6 @@ def get_answer(answer):
 def own_value(node, key):
     """The value (bytes) of a key in the own copy of a program's node, or None."""
     return get_answer(node.local(get_query(key)))
-
-
-def shown_value(node, key: bytes):
-    """The same as an app sees it: the latest that the node has, even if it has yet to apply it."""
-    if not IS_CLIENT and node._is_behind():
-        from raft.api.preview import latest_value
-
-        return latest_value(node, key)
-    return own_value(node, key)
 
 
 def _command(kind, key):

@@ -63,7 +63,7 @@ class Dict:
 
     def local(self, key, default=None):
         """The value of `key`, or `default` if there is none."""
-        value = requests.shown_value(self._node, self._key(key))
+        value = shown_value(self._node, self._key(key))
         return default if value is None else decoded(value)
 
     def changes(self):
@@ -151,7 +151,7 @@ class Counter:
     @property
     def value(self):
         """The number in the node's own copy."""
-        return int(requests.shown_value(self._node, self._key) or 0)
+        return int(shown_value(self._node, self._key) or 0)
 
     async def get(self):
         """The number at some time during the call."""
@@ -162,6 +162,15 @@ class Counter:
         """Add `delta`; the sum."""
         command = requests.add(self._key, delta)
         return requests.add_result(await self._node.client().command(command, wait))
+
+
+def shown_value(node, key: bytes):
+    """The latest value (bytes or None) that the node has, even if it has yet to apply that."""
+    if not IS_CLIENT and node._is_behind():
+        from raft.api.preview import latest_value
+
+        return latest_value(node, key)
+    return requests.own_value(node, key)
 
 
 def encoded(value):

@@ -35,14 +35,12 @@ def start(board, lives, node, serve):
 
 def _open_log(board: "Board", node: "Node") -> None:
     """The app reads a value before the node's task has had its turn, and a read can't wait."""
-    from board.stages import _open_log as open_log
-
     try:
         end_stage(BEFORE_OPEN)
         node.events = board.events
         if board.lives.trial:
             node.about["trial"] = True
-        open_log(node)
+        board.open_log(node)
     except Exception as e:
         board.crash(e)
 

@@ -21,9 +21,9 @@ from raft.values.records import ADD, DELETE, PUT
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Any
-
     from raft.program import Node
+
+    Value = bytes | bool | None  # The only bool is LEFT_OUT.
 
 # Bounds of one dict's changes: their number, and the bytes of their values
 MAX_KEYS, MAX_BYTES = (32, 512) if SMALL_HEAP else (4096, 65536)
@@ -58,7 +58,7 @@ def latest_keys(node: "Node", prefix: bytes) -> "list[bytes]":
     return sorted([bytes(record[1 : 1 + record[0]]) for record in latest_records(node, prefix)])
 
 
-def _applied_value(node: "Node", key: bytes) -> "Any":
+def _applied_value(node: "Node", key: bytes) -> "bytes | None":
     return own_value(node, key) if node.compaction.restored else None
 
 
@@ -71,7 +71,7 @@ def _changes(node: "Node", prefix: bytes) -> dict:
     known = node._previews[1]
     if prefix not in known:
         known[prefix] = _scanned(node, prefix, prefix[-1:] == b"/")
-    return known[prefix]  # type: ignore[no-any-return]
+    return known[prefix]
 
 
 def _scanned(node: "Node", wanted: bytes, is_prefix: bool) -> dict:
@@ -115,11 +115,11 @@ class _Scan:
             pass
         return node.store.snapshot.index
 
-    def _note_session(self, known: bytes) -> None:
+    def _note_session(self, known: "bytes | bytearray") -> None:
         session, number = struct.unpack_from(">II", known, 4)
         self._newest[session] = number
 
-    def restore(self, chunk: "Any") -> None:
+    def restore(self, chunk: "bytes | bytearray") -> None:
         """Take a chunk of the snapshot (fsm/sessions.py and fsm/machines.py have the format)."""
         if self._is_in_sessions:
             self._is_in_sessions = len(chunk) > CLOCK_BYTES
@@ -140,9 +140,10 @@ class _Scan:
                     self._follow(self._loaded(data))
                 index += 1
 
-    def _loaded(self, data: "Any") -> bytes:
-        is_blob = SMALL_HEAP and type(data) is bytearray
-        return bytes(self._node.store.blobs.load(data) if is_blob else data)
+    def _loaded(self, data: "bytes | bytearray") -> bytes:
+        if SMALL_HEAP and isinstance(data, bytearray):
+            return bytes(self._node.store.blobs.load(data))
+        return bytes(data)
 
     def _wants(self, key: bytes) -> bool:
         return key.startswith(self._wanted) if self._is_prefix else key == self._wanted
@@ -161,7 +162,7 @@ class _Scan:
                 self._newest[session] = number
                 self._note(key, self._result(key, command, at))
 
-    def _result(self, key: bytes, command: bytes, at: int) -> "Any":
+    def _result(self, key: bytes, command: bytes, at: int) -> "Value":
         """The key's value after that command, whose operand begins at `at`."""
         if command[0] in (PUT, DELETE):
             return command[at:] if command[0] == PUT else None
@@ -174,7 +175,7 @@ class _Scan:
             return add(old, command[at:])[0] or old
         return command[at:] if is_expected(command[2 + len(key) : at], old) else old
 
-    def _note(self, key: bytes, value: "Any") -> None:
+    def _note(self, key: bytes, value: "Value") -> None:
         if key not in self.found and len(self.found) >= MAX_KEYS:
             self.found[MORE] = None
             return
@@ -185,5 +186,5 @@ class _Scan:
         self.found[key] = value
 
 
-def _size(value: "Any") -> int:
-    return len(value) if type(value) is bytes else 0
+def _size(value: "Value") -> int:
+    return len(value) if isinstance(value, bytes) else 0

@@ -4,7 +4,7 @@ from raft import requests
 from raft.interpreter import IS_CLIENT
 from raft.settings.entry import entered, stored
 from raft.settings.rules import DEFAULT, NAME, PREFIX, described, fitting
-from raft.shared import decoded
+from raft.shared import decoded, shown_value
 
 # It omits the allowed values, whose code an app that only reads would have to load. Its name keeps
 # it in the heap (the linker's error_texts.py), because each read may raise it.
@@ -31,7 +31,7 @@ class Setting:
     @property
     def value(self):
         """From the local copy. Raises ValueError if the stored value doesn't fit."""
-        seen = requests.shown_value(self._node, self.store_key())
+        seen = shown_value(self._node, self.store_key())
         if IS_CLIENT:
             self._seen = seen
         elif seen is not None or self._node.core and self._node.compaction.restored:

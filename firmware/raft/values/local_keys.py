@@ -17,9 +17,7 @@ def texts(node: "Node", prefix: str) -> "Iterator[str]":
     """Yield the keys that have the prefix, without it and in order."""
     store, start = _store(node), prefix.encode()
     if not IS_CLIENT and node._is_behind():
-        from raft.api.preview import latest_keys
-
-        keys: "Iterable[bytes]" = latest_keys(node, start)
+        keys: "Iterable[bytes]" = node._latest_keys(start)
     elif not store:
         keys = _by_pages(node, start)
     elif SMALL_HEAP:
