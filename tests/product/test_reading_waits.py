@@ -39,7 +39,10 @@ def test_an_exclusive_job_does_not_wait(tmp_path):
         assert first_run(pump, 5) == "None"
 
 
-@pytest.mark.parametrize("sample", ["7 if up_s > 45 else None", "7 // (up_s > 12)"])
+@pytest.mark.parametrize(
+    "sample",
+    ["7 if up_s > 45 else None", "7 // (up_s > 45)", "7 if up_s > 45 else 1e10"],
+)
 def test_a_run_waits_for_a_sensor_that_starts_slowly(tmp_path, sample):
     with running(tmp_path, app(HOURLY, sample), 1) as pump:
         assert first_run(pump, 60) == "7"
@@ -53,9 +56,9 @@ def test_a_sensor_that_blocks_does_not_prolong_the_wait(tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("board", [1, 11])
 @pytest.mark.parametrize("bad", ["1 / 0", "1e10", "'wet'"])
-def test_a_run_does_not_wait_for_a_sensor_that_fails(tmp_path, board, bad):
+def test_a_run_waits_no_longer_than_max_age_s_for_a_sensor_that_fails(tmp_path, board, bad):
     sample = f"{bad} if node.id == {board} else None"
-    with running(tmp_path, app(HOURLY, sample), 1, True) as pump:
+    with running(tmp_path, app(HOURLY, sample, 20), 1, True) as pump:
         assert first_run(pump, 35) == "None"
 
 
@@ -67,39 +70,6 @@ def test_a_run_does_not_wait_for_a_sensor_that_was_dead_before_the_outage(tmp_pa
         blink(pump, 10)
 
         assert first_run(pump, 20) == "None"
-
-
-@pytest.mark.slow_variants
-@pytest.mark.parametrize(("broken", "seen", "within_s"), [("probe", "None", 25), ("mqtt", "5", 50)])
-def test_only_exceptions_of_the_task_that_reports_end_the_wait(tmp_path, broken, seen, within_s):
-    program = f"""
-    air = node.reading("air", max_age_s=600)
-
-    async def work(name):
-        await asyncio.sleep(2)
-        if node.utc() > {SIX - 5} and name == "{broken}":
-            raise OSError(19)
-        await asyncio.sleep(35)
-
-    @node.task
-    async def probe():
-        await work("probe")
-        air.report(5)
-        await asyncio.sleep(99)
-
-    @node.task
-    async def mqtt():
-        await work("mqtt")
-
-    @node.{DAILY}
-    async def look(run):
-        print("it sees", air.value)
-    """
-    with running(tmp_path, program, 1, date=SIX - 55) as pump:
-        pump.simulation.run(45)
-        blink(pump, 10)
-
-        assert first_run(pump, within_s) == seen
 
 
 @pytest.mark.slow
@@ -119,7 +89,7 @@ def test_a_run_waits_for_the_spare_if_the_source_has_died_in_the_outage(tmp_path
         pump.simulation.run(30)
         blink(pump, 10)
 
-        assert first_run(pump, 35) == "6"
+        assert first_run(pump, 75) == "6"
 
 
 @pytest.mark.slow_variants

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from raft.interpreter import MAY_READ_SENSORS, is_cancelled, print_exception, sleep_ms
+from raft.interpreter import is_cancelled, print_exception, sleep_ms
 
 PAUSE_MS = 1000  # before a task that has failed is started again
 LET_GO_MS = 10
@@ -83,7 +83,6 @@ class Task:
     """Whatever it fails with, it is started again until it is told to stop."""
 
     handle: "asyncio.Task"
-    task_name = ""  # A reading recognizes its sensor's task by this (settings/sensors.py).
     _is_stopped = False
     failed_at: tuple = ()  # the uptimes of its last three failures (report/task_fields.py)
 
@@ -92,8 +91,6 @@ class Task:
         self.handle.cancel()
 
     async def repeat(self, runner: Runner, name: str, function, args: tuple) -> None:
-        if MAY_READ_SENSORS:
-            self.task_name = name
         while not self._is_stopped:
             try:
                 await function(*args)

@@ -16,7 +16,6 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Awaitable, Callable, Sequence
 
-    from raft.api.runner import Task
     from raft.locks.job import Job
     from raft.program import Node
 
@@ -34,9 +33,9 @@ SAMPLES = 3  # that `measure` takes between two writes
 TAKEOVER_MS = 10000  # A spare sensor takes over this long before the shared value would be lost.
 OUTAGE_MS = 5000  # A copy that is older than this has lost its leader.
 MAX_WAIT_MS = 600000  # A scheduled run waits at most this long for a first value.
-WARM_UP_MS = 15000  # A sensor may fail for this long after power-on, and still be sound.
+WARM_UP_MS = 15000  # After power-on, `measure` may give no number for this long unreported.
 VALUE_BYTES = 32  # A value is padded to this length, so that a full store can still replace it.
-MARGIN, SHARE = 3, 3  # Without a tolerance, sound sensors differ by less than 3 and a third.
+MARGIN, SHARE = 3, 3  # Without a tolerance, sensors may differ by 3 and a third of the value.
 NEVER_MS = -(1 << 29)
 MISTAKES = NameError, AttributeError, ImportError, KeyError  # in an app; no sensor causes these
 
@@ -60,7 +59,7 @@ def sample_in(row: tuple, stored: "bytes | None") -> tuple:
 class Reading:
     """See `Node.reading`. row: its declaration. Times are this board's uptimes."""
 
-    _stored = _number = _compared = None
+    _stored = _number = None
     own_sample: tuple = ()  # the latest sample of this board, and its time
     writer = _age_s = seen_ms = 0  # of the stored value; the last is when it arrived here
     # When the stored value was measured at the earliest, and when the copy was last known current
@@ -70,6 +69,8 @@ class Reading:
     _left_ms = 0  # until the stored value's key is deleted; an outage doesn't count
     _is_sharing = False  # whether a task runs `_share`
     _agreed_ms = 0  # when that last was within the tolerance of the shared value
+    _near_ms = 0  # without a tolerance: when it last had no gross difference from that
+    _compared: "float | None" = None  # the shared value at that comparison
     _gives_no_number = False  # whether its latest sample was a text, a tuple or the like
     _bad_ms = 0  # when it last raised an exception, or gave a sample that doesn't fit
     _reporter: "asyncio.Task | None" = None
@@ -84,7 +85,6 @@ class Reading:
     challenged_ms = NEVER_MS  # This board opens no round for `max_age_s` from then on.
     is_outvoted = False
     outvoted_number: "float | None" = None  # its sample at that time
-    sensor_task: "Task | None" = None  # that reports the samples, or did so before this start
 
     def __init__(self, node: "Node", row: tuple, tolerance: "float | None" = None) -> None:
         self.node = node
@@ -134,8 +134,6 @@ class Reading:
             if job.taking.holder is self._reporter:
                 self._job = job
         for task in self.node.runner._running if self.node.runner else ():
-            if task.handle is self._reporter:
-                self.sensor_task = task
             if task.handle is self._reporter and task.failed_at:
                 if task.failed_at is self._failures and task.failed_type not in MISTAKES:
                     task.failed_at = ()
@@ -180,9 +178,13 @@ class Reading:
         if self.elapsed_ms(sampled_ms) >= self.max_age_ms:
             return "" if self._has_passed_on() else fault or "silent"
         if number is None:
-            return self._fails_from_start() and fault or "starting"
+            return fault * (self._bad_ms - self._sensor_ms >= WARM_UP_MS) or "starting"
         # The shared value lags, so only a lasting difference counts.
         return "differs" if self.is_outvoted or self.differed_ms() >= self.max_age_ms else "ok"
+
+    def is_gross(self, one: float, other: float) -> bool:
+        """Whether two sound sensors can't differ by so much, whatever they measure."""
+        return abs(one - other) > MARGIN + max(abs(one), abs(other)) / SHARE
 
     def _compare_unscaled(self, number: float, shared: float, sampled_ms: int) -> None:
         """Only a gross difference is a fault on any scale.
@@ -190,11 +192,16 @@ class Reading:
         But the source may be stuck if it doesn't change at all. A smaller difference then counts
         for long enough to start a vote, and never for so long that the verdict names a sensor.
         """
-        gap = abs(number - shared)
-        if gap <= MARGIN + max(abs(number), abs(shared)) / SHARE:
+        if self.is_gross(number, shared):
+            self._agreed_ms = max(self._agreed_ms, self._near_ms)
+            if 3 * self.differed_ms() < self.max_age_ms:  # A vote on a small one delays nothing.
+                self.challenged_ms = NEVER_MS
+        else:
+            gap = abs(number - shared)
             is_suspect = shared == self._compared and (gap >= 1 or 10 * gap > abs(shared))
             since_ms = sampled_ms - is_suspect * self.max_age_ms * 3 // 4
             self._agreed_ms, self.is_outvoted = max(self._agreed_ms, since_ms), False
+            self._near_ms = sampled_ms
         self._compared = shared
 
     def differed_ms(self) -> int:
@@ -207,11 +214,6 @@ class Reading:
 
     def is_source(self) -> bool:
         return bool(self.writer == self.node.id)
-
-    def _fails_from_start(self) -> bool:
-        failures = self.sensor_task.failed_at[1:] if self.sensor_task else ()  # One is a glitch.
-        last_ms: int = max(failures + (self._bad_ms,))
-        return not self.own_sample and last_ms - (self._sensor_ms or 0) >= WARM_UP_MS
 
     def _has_passed_on(self) -> bool:
         """Whether a job or the leader reports the samples, so another board may do it now."""
@@ -267,7 +269,7 @@ class Reading:
         has_failed = None  # It isn't known yet.
         if self.value is not None:
             has_failed = False
-        elif not self.awaited_ms or self.writer in (0, self.node.id) and self._fails_from_start():
+        elif not self.awaited_ms:
             has_failed = True
         stored = requests.own_value(self.node, SENSORS + self.row[NAME].encode())
         state = stored, has_failed, has_failed and not self._left_ms

@@ -4,8 +4,7 @@ The key `_sensors/NAME` holds the fields below, in FORMAT. Its size is fixed, so
 still replace it, and it is changed only by compare-and-set. It serves three purposes:
 
 - A board that has just started requests a write, because it can't tell the stored value's age.
-- A failure of the reading outlasts a power cut, so that no run waits for a dead sensor. So does
-  the name of its task, whose exceptions then show that the sensor has died meanwhile.
+- A failure of the reading outlasts a power cut, so that no run waits for a dead sensor.
 - The sensors vote when one keeps differing from the source. That one opens a round with its own
   sample, and closes it after VOTE_MS. If the larger side has at least two sensors, those of the
   other side count as failed until they agree with the shared value again, until their board
@@ -16,7 +15,6 @@ room, so it stays if only client boards declare it.
 """
 
 import struct
-from binascii import crc32
 
 from raft import requests
 from raft.interpreter import IS_CLIENT, sleep_ms
@@ -31,7 +29,7 @@ FORMAT = "<3BH4Bd"
 BLANK = 1, 0, 0, 0, 0, 0, 0, 0, 0  # The first field is the format's version.
 REQUESTS = 1  # counts the requests for a write, modulo 256
 HAS_FAILED = 2
-TASK = 3  # a checksum of the name of the task that reports on the source
+# Field 3 is unused, and is kept as it is.
 ROUND, IS_OPEN = 4, 5  # Rounds count from 1 to 255.
 FOR_CLAIM, FOR_SOURCE = 6, 7  # the votes, with those of the challenger and the source
 CLAIM = 8  # the challenger's sample
@@ -88,7 +86,6 @@ async def _update(reading: "Reading", key: bytes, state: tuple, fields: list) ->
             fields[REQUESTS] = (fields[REQUESTS] + 1) % 256
     if not IS_CLIENT and is_stale and reading.writer and await _delete_value(reading):
         fields[REQUESTS] = (fields[REQUESTS] + 1) % 256  # A new value may just have come first.
-    _match_task(reading, fields)
     ballot = _vote(reading, fields)
     if stored or has_failed is not None:  # The key must not take the room of the first value.
         await _replace(reading, key, stored, fields)
@@ -99,16 +96,6 @@ def _delete_value(reading: "Reading") -> "Awaitable[bool]":
     from raft.settings.stale import delete_value
 
     return delete_value(reading)
-
-
-def _match_task(reading: "Reading", fields: list) -> None:
-    """Record the source's task, or find it again on a board that has no sample yet."""
-    for task in reading.node.runner._running:  # type: ignore[union-attr]
-        checksum = crc32(task.task_name.encode()) % 0xFFFF + 1
-        if not reading.own_sample and checksum == fields[TASK]:
-            reading.sensor_task = task
-        elif task is reading.sensor_task and reading.is_source():
-            fields[TASK] = checksum
 
 
 def _vote(reading: "Reading", fields: list) -> tuple:
@@ -122,14 +109,20 @@ def _vote(reading: "Reading", fields: list) -> tuple:
     if round_ == fields[ROUND]:
         return round_, side
     if reading.is_source():
-        return fields[ROUND], FOR_SOURCE
+        return _ballot(reading, fields, FOR_SOURCE)
     if side := _side(reading, fields[CLAIM]):
         fields[side] = min(fields[side] + 1, 255)
     # A round of its own must wait for this one, and isn't needed if it would have the same claim.
     pause_ms = reading.max_age_ms if side == FOR_CLAIM else 2 * VOTE_MS
     since_ms = reading.node.events.uptime() + pause_ms - reading.max_age_ms
     reading.challenged_ms = max(reading.challenged_ms, since_ms)
-    return fields[ROUND], side
+    return _ballot(reading, fields, side)
+
+
+def _ballot(reading: "Reading", fields: list, side: int) -> tuple:
+    """Without a tolerance, a round on a small difference has no loser."""
+    is_gross = reading.is_gross(fields[CLAIM], reading.value or 0)
+    return fields[ROUND], side * (is_gross or reading.allowed_difference is not None)
 
 
 def _side(reading: "Reading", claim: float) -> int:
@@ -157,7 +150,7 @@ async def _challenge(reading: "Reading", key: bytes, state: tuple, fields: list)
     round_ = fields[ROUND] % 255 + 1
     fields[ROUND:] = [round_, 1, 1, 1, reading.own_sample[0]]
     await _replace(reading, key, state[0], fields)
-    reading.ballot = round_, FOR_CLAIM
+    reading.ballot = _ballot(reading, fields, FOR_CLAIM)
     await sleep_ms(VOTE_MS)
     stored = requests.own_value(reading.node, key)
     counted = sensor_fields(stored)
