@@ -15,7 +15,7 @@ from host_tools.toolchain.analysis.description import COMPUTED, Description
 SHOWN_BYTES = 40  # of a value
 
 
-def warnings(described: Cluster, apps: Iterable[Description]) -> list[str]:
+def errors(described: Cluster, apps: Iterable[Description]) -> list[str]:
     """One for each stored value that the new apps won't be able to read."""
     declared = {repr(row): settings.Declaration(row, ()) for app in apps for row in _rows(app)}
     if not declared:
@@ -28,7 +28,8 @@ def warnings(described: Cluster, apps: Iterable[Description]) -> list[str]:
                 key = one.key.decode()
                 found.append(
                     f"{key} is {shown(stored[:SHOWN_BYTES])}, but the new app needs {one.allowed}, "
-                    f"and will raise when it reads that: `raftctl put {key} VALUE`"
+                    f"and would fail: first run `raftctl put {key} VALUE`, or `raftctl delete "
+                    f"{key}` for the default"
                 )
     return found
 
