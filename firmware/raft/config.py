@@ -26,6 +26,7 @@ The node reads that file from its working directory.
   (ESP-NOW alone), `lease` (link the code for lease reads), `romfs`, `released`, `cpu_mhz`.
 - app: `name` of an app in `apps/`; other keys become `node.settings`. Default: none.
 - clock: `zone` (raft/daytime/timetable.py) and `server` (host and port, for SNTP). Default: none.
+  `start`: the node keeps the time from its start, and not only from the app's first use.
 - entry: the module that runs the app. Default: `apps.NAME`.
 - shared: what the board shares with the app: `wifi`, `rtc`, `files`, `timer`. Default: none.
 - source: identifies the app and its code, for the verdict (manual/protocol.md). Default: none.

@@ -93,6 +93,10 @@ class Node(Driver):
         self._guard = guard or Node.deployed_on
         self.runner = None
         self._waiting = []  # (name, function, args, whether it needs the copy): to be started then
+        if MAY_USE_CLOCK and self.clock_config.get("start"):
+            from raft.daytime.clock import clock_of
+
+            clock_of(self)
 
     @classmethod
     def from_config(cls):

@@ -12,7 +12,7 @@ from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
-from host_tools.config import board_settings, timezones, tomlfile
+from host_tools.config import board_settings, new_clock, timezones, tomlfile
 from host_tools.config.free_ports import free_ports
 from host_tools.config.model import (
     AUTO,
@@ -139,7 +139,7 @@ def save(described: Cluster, app: dict[str, Any] | None = None) -> None:
 
 def read_text(path: Path) -> str:
     """What is in the file. Raises ClusterFileError."""
-    return tomlfile.read_text(path, ABSENT, ClusterFileError)
+    return new_clock.with_last_section(tomlfile.read_text(path, ABSENT, ClusterFileError))
 
 
 def parse(path: Path, text: str) -> Cluster:
@@ -228,20 +228,21 @@ def _refuse_stray_timezone(root: Table) -> None:
 def _clock(root: Table) -> Clock:
     table = root.table("clock", {})
     table.known("timezone", "server")
-    server = _time_server(table) if "server" in table.values else None
+    has_none = table.values.get("server") is False
+    server = _time_server(table) if "server" in table.values and not has_none else None
     if "timezone" not in table.values:
-        return Clock(server=server)
+        return Clock(server=server, has_no_server=has_none)
     name = table.text("timezone", ', such as "Europe/Berlin"')[:MAX_ZONE_NAME]
     try:
-        return Clock(name, timezones.rule(name), server)
+        return Clock(name, timezones.rule(name), server, has_none)
     except ValueError as e:
         # An update of the zone data can cause this, and must not lock the owner out.
         problem = table.message("timezone", f"is {name!r}, {e}")
-        return Clock(name, timezones.interim_rule(name), server, problem)
+        return Clock(name, timezones.interim_rule(name), server, has_none, problem)
 
 
 def _time_server(table: Table) -> tuple[str, int]:
-    such = ', such as "192.168.1.1" or "ntp.example.org:123"'
+    such = ', such as "192.168.1.1" or "ntp.example.org:123", or false'
     given = table.text("server", such)
     parts = re.fullmatch(r"([\w.-]{1,253})(?::(\d{1,5}))?", given, re.ASCII)
     host, port = (parts[1], int(parts[2] or SNTP_PORT)) if parts else ("", 0)

@@ -3,6 +3,7 @@
 # mypy: allow-untyped-calls
 
 import json
+import re
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
@@ -21,6 +22,7 @@ PORT = 7100  # a board's ports; on a desk, these plus the node's id
 CLIENT_PORT = 7200
 CLIENT_BOARD_PORT = 7300  # at which a client board listens
 SNTP_PORT = 123
+TIME_SERVER = "time.cloudflare.com"  # The NTP Pool doesn't allow its names as a product's default.
 HEARTBEAT_MS = 50
 ELECTION_MS = (150, 300)
 FLASH_KB = 4096
@@ -56,11 +58,8 @@ after_s = {dead.after_s}
 remove = {remove}
 least = {dead.least}
 """
-NO_CLOCK = """
-# A schedule with times of day, such as at="06:00", needs your time zone and an NTP server.
-# [clock]
-# timezone = "Europe/Berlin"
-# server = "pool.ntp.org"
+CLOCK = """
+# For an app that uses the time of day: your time zone, and the NTP server that boards ask for it.
 """
 LINK_KEYS = """
 # How boards reach each other: "wifi" (the default: through the router), "both" (also directly, by
@@ -158,6 +157,7 @@ class Clock:
     timezone: str = ""  # its IANA name
     zone: tuple[int, ...] = ()  # its rule, from timezones.py
     server: tuple[str, int] | None = None  # host and port, for SNTP
+    has_no_server: bool = False  # The file says so, by `server = false`.
     problem: str = field(default="", compare=False)  # why `zone` is empty, or won't stay right
 
     def require_rule(self) -> None:
@@ -171,11 +171,21 @@ class Clock:
         clock = {key: list(value) for key, value in given.items() if value}
         return {"clock": clock} if clock else {}
 
-    def to_toml(self) -> str:
-        table = {"timezone": self.timezone} if self.timezone else {}
+    def on_desk(self) -> "Clock":
+        """A process on a computer has that computer's time, and asks no server elsewhere."""
+        host = self.server[0] if self.server else ""
+        is_here = host == "localhost" or re.fullmatch(r"127(\.\d+){3}", host)
+        return self if is_here else replace(self, server=None)
+
+    def table(self) -> dict[str, str | bool]:
+        """As in the file."""
+        table: dict[str, str | bool] = {"timezone": self.timezone} if self.timezone else {}
         if self.server:
             table["server"] = "{}:{}".format(*self.server).removesuffix(f":{SNTP_PORT}")
-        return "\n" + tomlkit.dumps({"clock": table}) if table else ""
+        return table | ({"server": False} if self.has_no_server else {})
+
+    def to_toml(self) -> str:
+        return CLOCK + tomlkit.dumps({"clock": self.table()}) if self.table() else ""
 
 
 @dataclass(frozen=True)
@@ -311,7 +321,8 @@ class Cluster:
 
     def desk_config(self, node: int, keys: Sequence[str]) -> dict[str, Any]:
         """The same for a node that runs on a desk."""
-        config: dict[str, Any] = self.config(node, keys) | {"state_kb": self.state_kb}
+        local = replace(self, clock=self.clock.on_desk())
+        config: dict[str, Any] = local.config(node, keys) | {"state_kb": self.state_kb}
         if self.habits:
             config["desk"] = {"habits": list(self.habits)}
         if self.has_boards:
@@ -339,7 +350,7 @@ class Cluster:
         # A file with an app is a beginner's, and leaves out the sections that have only defaults.
         if not app or self.dead != Dead():
             text += DEAD.format(dead=self.dead, remove=str(self.dead.remove).lower())
-        text += self.clock.to_toml() or (NO_CLOCK if app else "")
+        text += self.clock.to_toml()
         table = APP + tomlkit.dumps({"app": app}) if app else ""
         if self.has_boards:
             text += (table or APP + NO_APP) + NODES + BOARD_NODES

@@ -5,6 +5,7 @@ import json
 import socket
 import sys
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -85,7 +86,7 @@ def become_node(
         if timing.needs_zone(declared) and not cluster.clock.zone:
             cluster.clock.require_rule()  # the app would take UTC for local time
         warnings = app_warnings.find(declared, imitates_board(cluster, member, hardware))
-        for warning in (*warnings, *timing.errors(declared, cluster.clock)):
+        for warning in (*warnings, *timing.errors(cluster, {member.id: declared})):
             print(f"warning: {warning}", file=sys.stderr)
     if cluster.clock.problem:
         print(f"warning: {cluster.clock.problem}", file=sys.stderr)
@@ -156,7 +157,7 @@ def app_file(cluster: Cluster, member: Member) -> Path | None:
 
 def _config(cluster: Cluster, member: Member, app: Path | None, hardware: Path) -> dict[str, Any]:
     if member.is_client:
-        config = keys.client_board_config(cluster, member)
+        config = keys.client_board_config(replace(cluster, clock=cluster.clock.on_desk()), member)
         config["wifi"] = {"ssid": "desk", "password": ""}
         config["broadcast"] = loopback.ADDRESSES
     else:
@@ -166,6 +167,7 @@ def _config(cluster: Cluster, member: Member, app: Path | None, hardware: Path) 
         config.setdefault("desk", {})["share_clock"] = sharing_mode
     if app is not None:
         config |= app_settings.config(cluster.app_of(member) | {"name": app.stem})
+        config |= timing.started_clock(config, app)
         config["entry"] = APP_ENTRY
         sources = conflicts.sources_beside(app)
         config["shared"] = sharing.on_a_desk(sources)

@@ -43,7 +43,10 @@ def clock_of(boot: Boot | None) -> Any:
 
 
 class Clocks:
-    """was_supplied: whether a board got the time only because this is a simulation."""
+    """was_supplied: whether a board got the time only because this is a simulation.
+
+    With `server = false`, the owner has undertaken to set it.
+    """
 
     def __init__(self, simulation: Simulation) -> None:
         self.was_supplied = False
@@ -94,6 +97,6 @@ class Clocks:
         if any(other.set_at and other.source != SOURCE for other in self._all()):
             boot.loop.call_later(SUPPLY_S, self._supply, boot)
         else:
-            self.was_supplied = True
+            self.was_supplied = not self._simulation.cluster.clock.has_no_server
             clock.correct(round(1000 * self._simulation.timeline.utc()), SOURCE)
             clock.is_settled = True

@@ -164,7 +164,7 @@ def new_board(folder, number):
 def freeze_boards(folder, port):
     (folder / "apps").mkdir(parents=True)
     (folder / "apps" / "garden.py").write_text(APP)
-    more = '\n[app]\nname = "garden"\n\n[clock]\ntimezone = "UTC"\n'
+    more = '\n[app]\nname = "garden"\n\n[clock]\ntimezone = "UTC"\nserver = false\n'
     with ExitStack() as stack:
         boards = [stack.enter_context(new_board(folder, number)) for number in range(BOARDS)]
         until(lambda: all(PROMPT in board.text for board in boards))

@@ -45,6 +45,8 @@ def config_of(node_id: int, addresses: dict, key: str, options: dict) -> dict:
     config: dict = {"id": node_id, "keys": [key], "nodes": _nodes(addresses, founders)}
     config.update(DEFAULTS)
     config.update(options)
+    if "clock" in options:
+        config["clock"] = dict(options["clock"], start=True)
     return config
 
 

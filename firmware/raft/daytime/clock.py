@@ -38,7 +38,7 @@ SETTLE_POLLS = 8  # until a request counts as unanswered
 
 
 def clock_of(node):
-    """The node's clock, which starts at the first call."""
+    """The node's clock, which starts at the first call: see `start` in config.py."""
     node.time_of_day = node.time_of_day or Clock(node)
     return node.time_of_day
 

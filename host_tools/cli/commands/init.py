@@ -18,7 +18,7 @@ from host_tools.cli.options import (
     tell_openness,
 )
 from host_tools.cli.wifi_prompt import PASSWORD_VARIABLE
-from host_tools.config import boards, cluster, edit, keys, secrets_file, to_boards
+from host_tools.config import boards, cluster, edit, keys, new_clock, secrets_file, to_boards
 from host_tools.config.boards import Board
 from host_tools.config.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.config.model import CHANNEL, ESPNOW, LINKS, MAX_CHANNEL, WIFI
@@ -116,6 +116,9 @@ def init(
     which only you can read, along with a new cluster key unless the file has one. Keep a backup of
     it; a .gitignore keeps it out of git. Without boards, the nodes are processes on this machine.
 
+    The section [clock] gets this computer's time zone, and for boards a public time server. They
+    ask that only if their app uses the time of day.
+
     With fewer cables than boards, run it on a terminal: it asks for one board after another. A
     board that is a node already keeps its id.
 
@@ -156,7 +159,10 @@ def init(
             _for_desk(cluster_file, name, nodes, desk, has_starter)
     except OSError as e:
         raise Failure(f"{e.filename} can't be written: {e.strerror}", NOT_POSSIBLE) from e
-    size = len(cluster.load(cluster_file).nodes)
+    written = cluster.load(cluster_file)
+    if written.clock.timezone and not (local and local.clock.timezone):
+        click.echo(f"Times of day are those of {written.clock.timezone}, as on this computer.")
+    size = len(written.nodes)
     if size == 1 and names and nodes != 1:
         click.echo(ONE_BOARD, err=True)
     if size % 2 == 0:
@@ -214,7 +220,10 @@ def _move(local: Cluster, described: Cluster, has_starter: bool) -> None:
     """Put the boards of `described` in the places of the local nodes."""
     app = starter.write(local.path.parent, _free_pins(described)) if has_starter else {}
     given = _given(name=described.name, link=described.link, channel=described.channel)
-    text = to_boards.converted(local, described, {"cluster": given, "app": app})
+    link = given.get("link", local.link)
+    clock = new_clock.for_cluster(replace(described, link=link), local.clock).table()
+    clock = {key: clock[key] for key in clock if key not in local.clock.table()}
+    text = to_boards.converted(local, described, {"cluster": given, "app": app, "clock": clock})
     copy = to_boards.save(local.path, text)
     click.echo(
         "The boards replace the local nodes. The app and your settings stay; stored keys and "
@@ -226,7 +235,7 @@ def _move(local: Cluster, described: Cluster, has_starter: bool) -> None:
 
 def _save(described: Cluster, has_starter: bool) -> None:
     app = starter.write(described.path.parent, _free_pins(described)) if has_starter else None
-    cluster.save(described, app)
+    cluster.save(replace(described, clock=new_clock.for_cluster(described, described.clock)), app)
 
 
 def _free_pins(described: Cluster) -> set[int]:

@@ -1,24 +1,65 @@
 """Checks an app's schedules, and its use of the time of day, against `[clock]`."""
 
-from collections.abc import Iterator
+import ast
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any
 
-from host_tools.config.model import Clock, Cluster, Member
+from host_tools.config import new_clock
+from host_tools.config.model import ESPNOW, TIME_SERVER, Cluster, Member
+from host_tools.toolchain.analysis import conflicts
 from host_tools.toolchain.analysis.description import COMPUTED, Call, Description
+from host_tools.toolchain.analysis.expressions import last_name
 
 SERVER_WAIT_S = 300  # ROUTER_MS of firmware/raft/daytime/readings.py, and the boards' start
-ADD_ZONE = 'add a section [clock] to cluster.toml with yours, such as timezone = "Europe/Berlin"'
-NO_SOURCE = (
-    "the app needs the time of day, which is lost whenever all boards are off at once: run "
-    "`raftctl time --set` now and after each power cut, or name an SNTP `server` under [clock]"
-)
+READING_TIME = "utc", "local_time"
+BY_HAND = "`server = false` if you will run `raftctl time --set` after each power cut"
 
 
-def errors(app: Description, clock: Clock) -> Iterator[str]:
-    """What would make a schedule run at the wrong time. Each has its line."""
-    move = "move `timezone` from [app] to a section [clock] in cluster.toml"
-    for call in filter(_is_daily, () if clock.timezone else app.node_calls("schedule")):
-        remedy = move if "timezone" in app.settings else ADD_ZONE
-        yield f"{call.place}: at= needs a time zone: {remedy}"
+def errors(cluster: Cluster, apps: Mapping[int, Description]) -> Iterator[str]:
+    """What would make a run come at the wrong time, or never. Each has its line.
+
+    apps: of all boards that have one, by id.
+    """
+    for app in apps.values():
+        for call in () if cluster.clock.timezone else _local_calls(app):
+            yield f"{call.place}: {_subject(call)} needs a time zone: {_zone_remedy(app)}"
+        if not (cluster.clock.has_no_server or _has_source(cluster, apps)):
+            for call in [*_local_calls(app), *app.node_calls("utc")][:1]:
+                yield (
+                    f"{call.place}: {_subject(call)} needs the time of day, which the boards lose "
+                    f"in a power cut: {_source_remedy(cluster)}"
+                )
+        yield from (line for line, is_certain in _shared_names(app) if is_certain)
+
+
+def notes(cluster: Cluster, member: Member, apps: Mapping[int, Description]) -> Iterator[str]:
+    """Warnings for that board. apps: as for `errors`."""
+    app = apps[member.id]
+    yield from (line for line, is_certain in _shared_names(app) if not is_certain)
+    if _has_chip(apps) and cluster.clock.server:
+        yield from _short_waits(app)
+
+
+def needs_zone(app: Description) -> bool:
+    return bool(_local_calls(app))
+
+
+def started_clock(config: Mapping[str, Any], main: Path) -> dict[str, Any]:
+    """What to add to a board's configuration, so that a spare has the time before it needs it.
+
+    main: the file of its app. Nothing is added unless that reads the time.
+    """
+    files = conflicts.sources_beside(main).values()
+    nodes = [node for file in files for node in ast.walk(conflicts.parsed(file))]
+    own = {node.name for node in nodes if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)}
+    called = {node.func for node in nodes if isinstance(node, ast.Call)}
+    for node in nodes:
+        if isinstance(node, ast.Attribute) and node.attr in READING_TIME:
+            # Neither `timezone.utc` nor a driver's method of the same name is meant.
+            if "node" in last_name(node.value) or node in called and node.attr not in own:
+                return {"clock": {**config.get("clock", {}), "start": True}}
+    return {}
 
 
 def _is_daily(call: Call) -> bool:
@@ -26,32 +67,54 @@ def _is_daily(call: Call) -> bool:
     return at is not None and (at is not COMPUTED or call.arguments.get("every_s") is None)
 
 
-def needs_zone(app: Description) -> bool:
-    return any(map(_is_daily, app.node_calls("schedule"))) or bool(app.node_calls("local_time"))
+def _local_calls(app: Description) -> list[Call]:
+    return [*filter(_is_daily, app.node_calls("schedule")), *app.node_calls("local_time")[:1]]
 
 
-def notes(cluster: Cluster, member: Member, apps: dict[int, Description]) -> Iterator[str]:
-    """Warnings for that board. apps: of all boards that have one, by id."""
-    app = apps[member.id]
-    for name in sorted(app.locks("schedule") & app.locks("lock", "exclusive")):
-        yield (
-            f"the schedule {name!r} keeps its lock all the time, so it and the app's other use of "
-            "that lock block each other: rename one of them"
+def _subject(call: Call) -> str:
+    return "at=" if call.method == "schedule" else f"node.{call.method}()"
+
+
+def _has_chip(apps: Mapping[int, Description]) -> bool:
+    """An app may reach its node by a way that isn't followed, so any `set_time` counts."""
+    return any(app.names("set_time") for app in apps.values())
+
+
+def _has_source(cluster: Cluster, apps: Mapping[int, Description]) -> bool:
+    has_computer = not all(node.mac for node in cluster.nodes.values())  # which shares its clock
+    return bool(cluster.clock.server and cluster.link != ESPNOW or has_computer or _has_chip(apps))
+
+
+def _zone_remedy(app: Description) -> str:
+    if "timezone" in app.settings:
+        return "move `timezone` from [app] to a section [clock] in cluster.toml"
+    zone = new_clock.local_zone()
+    line = f'`timezone = "{zone}"`' if zone else 'yours, such as `timezone = "Europe/Berlin"`,'
+    return f"add {line} under [clock] in cluster.toml"
+
+
+def _source_remedy(cluster: Cluster) -> str:
+    if cluster.link == ESPNOW:
+        return (
+            'with link = "espnow" they reach no server, so read a clock chip and call '
+            f"node.set_time(), or write under [clock] in cluster.toml {BY_HAND}"
         )
-    if not cluster.clock.timezone:
-        for call in app.node_calls("local_time")[:1]:
-            yield f"{call.place}: without a time zone, local time is UTC: {ADD_ZONE}"
-    has_chip = any(other.node_calls("set_time") for other in apps.values())
-    if has_chip and cluster.clock.server:
-        yield from _short_waits(app)
-    has_source = (
-        cluster.clock.server
-        or not all(node.mac for node in cluster.nodes.values())  # a computer shares its clock
-        or has_chip
-    )
-    is_daily = any(map(_is_daily, app.node_calls("schedule")))
-    if not has_source and (is_daily or app.node_calls("utc", "local_time")):
-        yield NO_SOURCE
+    return f'add `server = "{TIME_SERVER}"` under [clock] in cluster.toml, or {BY_HAND}'
+
+
+def _shared_names(app: Description) -> Iterator[tuple[str, bool]]:
+    """Each use of a schedule's own lock, and whether a dry run has shown both to be declared."""
+    seen = app.recording.calls[: app.recording.certain]
+    schedules = {call.name: call for call in app.node_calls("schedule") if call.name}
+    for call in app.node_calls("lock", "exclusive"):
+        if schedule := schedules.get(call.name or ""):
+            is_declared = call in seen or call.method == "lock" and app.recording.is_whole
+            shares = "" if schedule.get("lock") else f', and give it `lock="{call.name}"`'
+            yield (
+                f"{call.place}: the schedule {call.name!r} keeps its lock all the time, so it and "
+                f"this use of that lock block each other: rename the schedule{shares}",
+                schedule in seen and is_declared,
+            )
 
 
 def _short_waits(app: Description) -> Iterator[str]:

@@ -58,14 +58,10 @@ def test_the_starter_keeps_its_secrets_out_of_git_and_adds_to_a_gitignore(tmp_pa
     assert lines[:3] == ["/state/", "notes.txt", "secrets.toml"] and len(set(lines)) == len(lines)
 
 
-def test_the_starters_file_has_a_clock_to_switch_on_and_no_advanced_sections(tmp_path):
+def test_the_starters_file_has_no_advanced_sections(tmp_path):
     raftctl("init", "--desk", "--starter")
-    file = tmp_path / "cluster.toml"
-    text = file.read_text()
+    text = (tmp_path / "cluster.toml").read_text()
 
-    file.write_text(re.sub(r"^# (?=\[clock|timezone|server)", "", text, flags=re.M))
-
-    assert cluster.load(file).clock.timezone == "Europe/Berlin"
     assert "[dead]" not in text and "habits" not in text
 
 

@@ -4,8 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from host_tools.config import cluster
-from host_tools.config.model import Clock
+from host_tools.config import cluster, new_clock
 from host_tools.config.secrets_file import Wifi
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import timing
@@ -32,6 +31,7 @@ start = 06:00:00
 hour = 6
 """
 ZONE = '[clock]\ntimezone = "Europe/Berlin"\n'
+SERVED = ZONE + 'server = "127.0.0.1"\n'
 
 
 @pytest.fixture
@@ -57,9 +57,10 @@ def project(tmp_path):
 @pytest.mark.parametrize(
     "arguments, toml, message",
     [
-        ("at=node.settings['hour']", ZONE, "2: ValueError: at=6"),
-        ("at=lambda: f()", "", "2: at= needs a time zone: add a section [clock]"),
+        ("at=node.settings['hour']", SERVED, "2: ValueError: at=6"),
+        ("at=lambda: f()", "", "2: at= needs a time zone: add "),
         ("at='6:00'", "timezone = 'UTC'", "2: at= needs a time zone: move"),
+        ("at='6:00'", ZONE, "2: at= needs the time of day, which the boards lose"),
     ],
 )
 def test_a_bad_schedule_is_refused_with_its_line(project, command, arguments, toml, message):
@@ -73,7 +74,9 @@ def test_a_bad_schedule_is_refused_with_its_line(project, command, arguments, to
 @pytest.mark.parametrize(
     "text, toml",
     [
-        ("node.schedule('a', at=[node.settings['start'], '18:00'], days='mon-fri')", ZONE),
+        ("node.schedule('a', at=[node.settings['start'], '18:00'], days='mon-fri')", SERVED),
+        ("node.local_time()", ZONE + "server = false"),
+        ("node.utc(); Chip(node).board.set_time(1)", ""),
         ("node.schedule('a', at=node.settings.get('at'), every_s=10 * 60)", ""),
         ("node.schedule('a', **options)", ""),
         ("micropython.schedule(f, 1)\nplanner.schedule('a', at='noon')", ""),
@@ -82,22 +85,51 @@ def test_a_bad_schedule_is_refused_with_its_line(project, command, arguments, to
 def test_what_may_be_right_is_accepted(project, text, toml):
     loaded, app = project(text, toml)
 
-    assert list(timing.errors(app, loaded.clock)) == []
+    assert list(timing.errors(loaded, {1: app})) == []
 
 
-def test_only_a_cluster_without_any_source_is_told_how_to_get_the_time(project):
-    def notes(loaded, *apps):
-        return list(timing.notes(loaded, loaded.nodes[1], dict(enumerate(apps, 1))))
+def test_only_a_cluster_without_any_source_is_refused(project):
+    def errors(loaded, *apps):
+        return "\n".join(timing.errors(loaded, dict(enumerate(apps, 1))))
 
-    loaded, app = project("node.schedule('a', at='6:00')")
-    served = replace(loaded, clock=Clock(server=("127.0.0.1", 123)))
+    loaded, app = project("node.utc()")
+    served = project("node.utc()", SERVED)[0]
 
-    assert notes(loaded, app) == [timing.NO_SOURCE]
-    assert not notes(served, app)
-    assert not notes(cluster.on_desk(loaded.path, 1), app)
-    assert not notes(loaded, app, project("node.set_time(chip.read())")[1])
-    assert not notes(*project("node.schedule('a', every_s=5)"))
-    assert "local time is UTC" in notes(served, project("node.local_time()")[1])[0]
+    assert 'add `server = "time.cloudflare.com"` under [clock]' in errors(loaded, app)
+    assert "reach no server" in errors(replace(served, link="espnow"), app)
+    assert not errors(served, app)
+    assert not errors(cluster.on_desk(loaded.path, 1), app)
+    assert not errors(loaded, app, project("node.set_time(chip.read())")[1])
+    assert not errors(*project("node.schedule('a', every_s=5)", ""))
+
+
+def test_local_time_needs_a_zone_and_the_line_has_this_computers(project, monkeypatch):
+    monkeypatch.setattr(new_clock, "local_zone", lambda: "Asia/Tokyo")
+    loaded, app = project("node.local_time()", "[clock]\nserver = false")
+
+    (error,) = timing.errors(loaded, {1: app})
+
+    assert 'needs a time zone: add `timezone = "Asia/Tokyo"` under [clock]' in error
+
+
+@pytest.mark.parametrize(
+    "text, is_started",
+    [
+        ("async def job(number): node.local_time()", True),
+        ("now = node.utc", True),
+        ("def show(cluster): print(cluster.utc())", True),
+        ("def utc(): return node.utc() or 0", True),
+        ("print(timezone.utc)", False),
+        ("class Chip:\n    def utc(self): pass\nChip().utc()", False),
+        ("node.schedule('a', every_s=5)", False),
+    ],
+)
+def test_the_clock_starts_only_for_an_app_that_reads_it(project, tmp_path, text, is_started):
+    project(text)
+
+    added = timing.started_clock({"clock": {"zone": [60]}}, tmp_path / "apps" / "mine.py")
+
+    assert added == ({"clock": {"zone": [60], "start": True}} if is_started else {})
 
 
 def test_a_schedule_is_a_job_with_a_lock(project, tmp_path):
@@ -111,6 +143,25 @@ def test_a_lock_that_a_schedule_shares_gets_a_warning(project):
     loaded, app = project("node.schedule('tank', every_s=5)\nnode.exclusive('tank')")
 
     assert "block each other" in next(timing.notes(loaded, loaded.nodes[1], {1: app}))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "other, status",
+    [
+        ("node.exclusive('tank')(fill)", 2),
+        ("@node.task\nasync def by_hand():\n    async with node.lock('tank'): pass", 2),
+        ("if node.settings['hour'] > 6: node.exclusive('tank')(fill)", 0),
+        ("import machine\nif machine.Pin(4).value(): node.exclusive('tank')(fill)", 0),
+    ],
+)
+def test_a_certain_use_of_a_schedules_own_lock_is_refused(project, other, status):
+    text = "async def fill(run): pass\nnode.schedule('tank', every_s=60)(fill)\n"
+    loaded, _ = project(f"{text}{other}\nnode.run()")
+
+    output = raftctl(loaded.path, "deploy", "--check", status=status).output
+
+    assert not status or 'rename the schedule, and give it `lock="tank"`' in output
 
 
 @pytest.mark.parametrize(
