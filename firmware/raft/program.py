@@ -12,6 +12,7 @@ touches flash or network.
 """
 
 from raft.interpreter import (
+    APP_CREATES_TASKS,
     IS_CLIENT,
     MAY_ADD_MACHINE,
     MAY_DECLARE,
@@ -303,9 +304,11 @@ class Node(Driver):
         """Whether its flash may have later values than its copy (api/preview.py)."""
         if IS_CLIENT:
             return False
-        if self._open_early and not self.core:
+        if APP_CREATES_TASKS and self._open_early and not self.core:
             self._open_early()
-        if not self.core or self._is_stopped or self.sessions.machine.default is not self.own_kv:
+        if not self.core or self._is_stopped:
+            return False
+        if MAY_ADD_MACHINE and self.sessions.machine.default is not self.own_kv:
             return False
         if self.applied < self._started_with and min(self.age_ms(), self.stale_ms()) >= MAX_NUMBER:
             return True

@@ -191,7 +191,9 @@ def test_a_node_that_is_served_in_a_programs_own_loop_ends_with_its_task(tmp_pat
                 print("task ended")
 
         serving = asyncio.create_task(node.serve())
+        print("had", node.counter("starts").value)  # before the node's task has had its turn
         print("sum", await node.counter("starts").add(wait=True))
+        await asyncio.sleep(0.2)  # The task starts once the node has caught up.
         serving.cancel()
         await asyncio.wait([serving])
         try:
@@ -205,7 +207,7 @@ def test_a_node_that_is_served_in_a_programs_own_loop_ends_with_its_task(tmp_pat
     printed = [line for line in output_of(tmp_path, program).splitlines() if line[0] != "["]
 
     ended = "task ended", "this node has stopped: make a new one"
-    assert printed == ["sum 1", *ended, "sum 2", *ended]
+    assert printed == ["had 0", "sum 1", *ended, "had 1", "sum 2", *ended]
 
 
 @pytest.mark.slow
