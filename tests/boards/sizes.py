@@ -183,6 +183,7 @@ def probe(app, parts="", nodes=1, link=WIFI, is_client=False, has_page=False):
         )
         settings = deployed.config(described, last)["app"] | Counter(parts.split())
         config = {"app": settings, "room_kb": 8, "heap_loan": 0}
+        config |= described.clock.config()  # Only the part "clock" is to start the clock.
         if is_client and not has_page:
             config["entry"], own = built.entry, own[:-1]
             del settings["_page"]

@@ -7,7 +7,7 @@ from typing import Any
 
 from host_tools.config import new_clock
 from host_tools.config.model import ESPNOW, TIME_SERVER, Cluster, Member
-from host_tools.toolchain.analysis import conflicts
+from host_tools.toolchain.analysis import conflicts, estimate
 from host_tools.toolchain.analysis.description import COMPUTED, Call, Description
 from host_tools.toolchain.analysis.expressions import last_name
 
@@ -50,16 +50,28 @@ def started_clock(config: Mapping[str, Any], main: Path) -> dict[str, Any]:
 
     main: the file of its app. Nothing is added unless that reads the time.
     """
-    files = conflicts.sources_beside(main).values()
-    nodes = [node for file in files for node in ast.walk(conflicts.parsed(file))]
+    trees = {path: conflicts.parsed(file) for path, file in conflicts.sources_beside(main).items()}
+    uses = _time_uses([node for tree in trees.values() for node in ast.walk(tree)])
+    if uses:  # This board's settings and id may rule some out.
+        known = {"settings": config.get("app", {}), "id": config["id"]}
+        anywhere, here = (
+            {call.tree.func for call in estimate.calls_in(trees, node) if call.tree}
+            for node in ({}, known)
+        )
+        uses -= anywhere - here
+    return {"clock": {**config.get("clock", {}), "start": True}} if uses else {}
+
+
+def _time_uses(nodes: list[ast.AST]) -> set[ast.expr]:
+    """Neither `timezone.utc` nor a driver's method of the same name is one."""
     own = {node.name for node in nodes if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)}
     called = {node.func for node in nodes if isinstance(node, ast.Call)}
-    for node in nodes:
-        if isinstance(node, ast.Attribute) and node.attr in READING_TIME:
-            # Neither `timezone.utc` nor a driver's method of the same name is meant.
-            if "node" in last_name(node.value) or node in called and node.attr not in own:
-                return {"clock": {**config.get("clock", {}), "start": True}}
-    return {}
+    return {
+        node
+        for node in nodes
+        if isinstance(node, ast.Attribute) and node.attr in READING_TIME
+        if "node" in last_name(node.value) or node in called and node.attr not in own
+    }
 
 
 def _is_daily(call: Call) -> bool:

@@ -119,6 +119,9 @@ def test_local_time_needs_a_zone_and_the_line_has_this_computers(project, monkey
         ("now = node.utc", True),
         ("def show(cluster): print(cluster.utc())", True),
         ("def utc(): return node.utc() or 0", True),
+        ("if node.settings.get('lamp'): node.utc()", True),
+        ("if node.settings.get('timer', False): node.utc()", False),
+        ("if node.id == 2: node.utc()", False),
         ("print(timezone.utc)", False),
         ("class Chip:\n    def utc(self): pass\nChip().utc()", False),
         ("node.schedule('a', every_s=5)", False),
@@ -126,8 +129,9 @@ def test_local_time_needs_a_zone_and_the_line_has_this_computers(project, monkey
 )
 def test_the_clock_starts_only_for_an_app_that_reads_it(project, tmp_path, text, is_started):
     project(text)
+    config = {"id": 1, "app": {"lamp": True}, "clock": {"zone": [60]}}
 
-    added = timing.started_clock({"clock": {"zone": [60]}}, tmp_path / "apps" / "mine.py")
+    added = timing.started_clock(config, tmp_path / "apps" / "mine.py")
 
     assert added == ({"clock": {"zone": [60], "start": True}} if is_started else {})
 
