@@ -155,6 +155,8 @@ def _all_run(run):
             return f"board {board.id} doesn't run"
     if not all(probe.caller for probe in _probes(run, "calls")):
         return "an app doesn't start"
+    if not all(probe.watcher for probe in _probes(run, "watch")):
+        return "an app's watch doesn't start"
 
 
 def _has_no_room_for_a_lock(run):

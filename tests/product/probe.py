@@ -108,8 +108,16 @@ class Probe:
             self._run.fail(f"board {self._board.id} {text}")
 
     def may_list(self, prefix, listed):
-        """A dict has the stored keys, but hides some until its node has replayed its log."""
-        keys = [key_of(record).decode() for record in records_of(self._boot.node)]
+        """A dict has the stored keys, and after a start also the effect of the rest of its log."""
+        node = self._boot.node
+        keys = [key_of(record).decode() for record in records_of(node)]
         stored = sorted(key.removeprefix(prefix) for key in keys if key.startswith(prefix))
-        is_replaying = self._boot.node.applied < self._boot.node._started_with
-        return listed == [key for key in stored if key in listed or not is_replaying]
+        if not node._is_behind():
+            return listed == stored
+        if not node.compaction.restored:
+            return listed == sorted({*listed})  # Its values are still in the snapshot.
+        log, rest = node.core.log, b""
+        for index in range(node.applied + 1, log.last + 1):
+            data = log.slice(index, 1, 0)[0][2]
+            rest += bytes(node.store.blobs.load(data) if type(data) is bytearray else data)
+        return all((prefix + key).encode() in rest for key in {*listed} ^ {*stored})

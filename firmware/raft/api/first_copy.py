@@ -13,8 +13,7 @@ if TYPE_CHECKING:
 POLL_MS = 20
 ALONE_MS = 3000  # without a leader; then the board goes by its own log (preview.py)
 BLANK_MS = 10000  # the same on a board that has nothing of its own: a new one, or a client
-# With a leader, a board catches up unless the store or the cache is too small for it.
-CATCH_UP_MS = 10000 if IS_CLIENT else 60000
+CATCH_UP_MS = 10000 if IS_CLIENT else 60000  # with a leader, after which it gives up waiting
 WATCHES_MS = 50  # for the first calls of `on_change`, whose values a task may need
 
 
@@ -36,7 +35,7 @@ async def start_tasks(node: "Node") -> None:
 async def _wait(node: "Node") -> None:
     alone_ms = ALONE_MS if node.core.term else BLANK_MS
     led_ms, then_ms = CATCH_UP_MS, node.events.uptime()
-    while alone_ms > 0 and led_ms > 0 and not _is_current(node):
+    while alone_ms > 0 and led_ms > 0 and not _is_over(node):
         await sleep_ms(POLL_MS)
         passed_ms = node.events.uptime() - then_ms
         then_ms += passed_ms
@@ -46,7 +45,9 @@ async def _wait(node: "Node") -> None:
             alone_ms -= passed_ms
 
 
-def _is_current(node: "Node") -> bool:
+def _is_over(node: "Node") -> bool:
     if IS_CLIENT:
         return not node.cache or node.cache.is_current
+    if node.core.overfull_sectors:  # The state doesn't fit, so there will be no copy.
+        return True
     return bool(node.compaction.restored and node.stale_ms() < MAX_NUMBER)

@@ -111,7 +111,7 @@ class _Scan:
         from raft.storage.read_back import read_back
 
         pieces = read_back(node.store, self)
-        while next(pieces):
+        while node.store.snapshot.index and next(pieces):
             pass
         return node.store.snapshot.index
 
@@ -132,8 +132,10 @@ class _Scan:
                 self._note(key, self._loaded(record)[1 + len(key) :])
 
     def read_log(self, index: int) -> None:
-        log = self._node.core.log
+        core, log = self._node.core, self._node.core.log
         last = min(log.last, self._node._started_with)
+        if core.overfull_sectors:  # It has dropped its copy, and applies nothing for now.
+            last = max(last, core.commit)
         while index <= last:
             for _, kind, data in log.slice(index, MAX_DATA // 4, HEAD_BYTES):
                 if kind == COMMAND and index <= last:
