@@ -3,8 +3,7 @@
 After a start or an outage, a run waits for the app's readings until the first of these moments:
 
 - Each reading has a value, or is known to fail (settings/reading.py). That is known if it had no
-  value before the outage, or if its sensor gives only bad samples or exceptions for WARM_UP_MS.
-  Exceptions count in `measure`, and in the `node.task` that last reported the reading.
+  value before the outage.
 - The reading's `max_age_s` has passed, or MAX_WAIT_MS.
 - An interrupted run has waited for half of the time until the next one.
 - MARGIN_S more would cost a run, by `late_s` or because the next run comes too close.

@@ -57,7 +57,6 @@ def warn(described: Cluster, is_flashing: bool = False) -> None:
     with suppress(BuildError, FileError):
         if any(map(described.app_of, described.everyone.values())):
             notes = [note for *_, own in _builds(described, is_flashing) for note in own]
-            notes += stored_settings.warnings(described, _apps(described).values())
             for note in dict.fromkeys(notes):
                 click.echo(f"warning: {note}", err=True)
 
@@ -76,7 +75,7 @@ def report(described: Cluster, as_json: bool, force: bool = False) -> None:
     if any(
         not n.mac or symbols.exist(described.path.parent, n.id) for n in described.nodes.values()
     ):
-        rows[0]["warnings"] += stored_settings.warnings(described, _apps(described).values())
+        refuse_stored_settings(described)
     if as_json:
         click.echo(json.dumps(rows))
     else:
@@ -203,7 +202,7 @@ def try_apps(described: Cluster, force: bool) -> list[str]:
         apps = _apps(described)
         for app in apps.values():
             mistakes += [*measuring.mistakes(app), *app_warnings.mistakes(app)]
-            errors += timing.errors(app, described.clock)
+        errors += timing.errors(described, apps)
         errors += hazards.errors(described, apps)
         errors += key_warnings.errors(described, _keys(described), apps.values())
     mistakes = [*dict.fromkeys(mistakes)]
@@ -211,6 +210,13 @@ def try_apps(described: Cluster, force: bool) -> list[str]:
     if errors:
         raise Failure("\n".join(dict.fromkeys(errors)), NOT_POSSIBLE)
     return [*mistakes, *dict.fromkeys(line for outcome in outcomes for line in outcome.warnings)]
+
+
+def refuse_stored_settings(described: Cluster) -> None:
+    """Raises Failure if the new apps couldn't read a stored value."""
+    with suppress(BuildError):  # that node's job reports it
+        if errors := stored_settings.errors(described, _apps(described).values()):
+            raise Failure("\n".join(errors), NOT_POSSIBLE)
 
 
 def tidy_settings(described: Cluster, deployed: list[int]) -> None:

@@ -166,8 +166,8 @@ def deploy(
     board gets it, and the exit status is 2. The first board also leads for a moment if the app has
     a leader_only job. The last lines name the jobs that have run nowhere yet.
 
-    A change of an output's lock or safe level is refused if it could close two relays at once. A
-    stored value that a new declaration of its setting doesn't allow gets a warning.
+    A change of an output's lock or safe level is refused if it could close two relays at once. So
+    is a new declaration of a setting that doesn't allow its stored value.
     """
     if only_check:
         return check.report(cluster.load(cluster_file), as_json, force)
@@ -216,6 +216,7 @@ def _roll_out(
         with reporting(console, as_json) as report:
             flashed = flash_blank_boards(jobs, described, secrets, firmwares or (), baud, report)
         check.refuse_unequal_machines(described)
+        check.refuse_stored_settings(described)
         check.warn(described, is_flashing=firmwares is not None)
         with reporting(console, as_json) as report:
             rollout = Rollout(

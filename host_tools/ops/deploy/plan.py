@@ -26,7 +26,7 @@ from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.ops.deploy.transfer import HASH_DIGITS
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import archive, building, symbols
-from host_tools.toolchain.analysis import tls
+from host_tools.toolchain.analysis import timing, tls
 from host_tools.toolchain.analysis.description import Output
 from host_tools.toolchain.apps import app_folder, libraries
 from host_tools.toolchain.apps.usage import Need
@@ -128,6 +128,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         if app["name"]:
             main = building.main_file(app["name"], described.folder)
             config["source"] = app_folder.source_id(main, described.app)
+            config |= timing.started_clock(config, main)
         if made.shared:
             config["shared"] = list(made.shared)
     if "small_heap" in config["board"]:

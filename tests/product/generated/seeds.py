@@ -7,7 +7,7 @@ from random import Random
 
 from host_tools.folders import FIRMWARE
 from tests.product import orders
-from tests.product.generated import apps, heating, steps, tanks
+from tests.product.generated import apps, heating, inputs, steps, tanks
 from tests.product.generated.diary import Relay
 from tests.product.generated.garden import Garden
 from tests.product.generated.mutants import GENERATED_MUTANTS
@@ -25,6 +25,8 @@ def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None):
     """As `tests.product.seeds.simulate`."""
     if seed % 18 == 16 and not mutant:
         return tanks.simulate(seed, trace, firmware)
+    if seed % 27 == 26 and not mutant:
+        return inputs.simulate(seed // 27, trace, firmware)
     random, began = Random(seed), time.process_time()
     plot, app, nodes, clients = plan(seed, random)
     with Garden(seed, app, nodes, clients, trace, firmware) as garden:
