@@ -49,7 +49,7 @@ async def open_node(board: "Board", node: "Node", has_app: bool) -> None:
     """Raises what `Node.open` raises."""
     parts = _start_parts(board, node)
     if not (APP_CREATES_TASKS and node.core):  # see board/app/hosted.py
-        _open_log(node)  # The radio joins its network meanwhile.
+        _open_log(board, node)  # The radio joins its network meanwhile.
     health = _watch_links(board, node)
     await _wait_for_network(board, node)
     if WAKES_LATE and free_heap() is not None:  # This is a chip, and no computer.
@@ -116,10 +116,11 @@ def _start_parts(board: "Board", node: "Node") -> list:
     return parts
 
 
-def _open_log(node: "Node") -> None:
+def _open_log(board: "Board", node: "Node") -> None:
     from board.storage import identity
     from board.storage.flash import raft_partition
 
+    node.events = board.events  # A read of the app may come before `_start_parts`.
     node.open(getattr(node, "log_device", None) or raft_partition(), identity, identity)
     identity.restore_commit(node)
 

@@ -124,7 +124,7 @@ class Board:
         """Take that stage of the start ahead of the others (board/app/hosted.py)."""
         from board.stages import _open_log
 
-        _open_log(node)
+        _open_log(self, node)
 
     def make_output(self, *arguments):
         """See `Node.output`. From the first call on, the guard feeds the watchdog."""

@@ -218,6 +218,7 @@ class Node:
         min_off_s: float = 0,
         proof: int | Callable[[], object] | None = None,
         proof_s: float = 3,
+        stop_on_overrun: bool = True,
     ) -> _types.Output:
         """Return a pin that only the holder of `lock` can switch on.
 
@@ -226,6 +227,7 @@ class Node:
         max_on_s: the most seconds that it stays on, or 0 for no limit.
         min_off_s: the least seconds that it rests.
         proof: an input pin or a function that shows within `proof_s` seconds that the load runs.
+        stop_on_overrun: whether a second overrun of `max_on_s` in a row stops the job.
 
         Raises ValueError, and RuntimeError after `run` or where the library runs by itself.
         """

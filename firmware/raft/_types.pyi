@@ -180,6 +180,7 @@ class JobState(TypedDict):
     cut: int
     problem: str
     paused_s: int | None
+    overrun_pin: int | None
 
 class JobControl:
     """Reads and controls a schedule, or pauses an exclusive job, from any board."""

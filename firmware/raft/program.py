@@ -65,6 +65,7 @@ class Node(Driver):
     deployed_on: "Any" = None
     is_served = False  # whether the app has called `serve`
     known_jobs: "dict[bytes, Job] | None" = None  # type: ignore[assignment] # until it has a job
+    proofs: tuple = ()  # of its outputs (board/app/proof.py)
     _shared: "Any" = None  # what `from_config` has returned
     _open_early: "Any" = None  # opens the log before the task of `serve` has had its turn
     _failures = 0  # of leader-only tasks, in a row
@@ -248,7 +249,7 @@ class Node(Driver):
             self, pin, key, safe, active_low, max_on_s, min_off_s, stop_on_overrun
         )
         if proof is not None:
-            output.job.guard.add_proof(self, output, proof, proof_s)
+            self.proofs += output.job.guard.add_proof(self, output, proof, proof_s)
         return output
 
     def machine(self, name, machine):
@@ -316,6 +317,27 @@ class Node(Driver):
             return True
         self._previews = ()
         return False
+
+    def open_on_read(self, open_log: "Any") -> None:
+        """For a supervisor: call that function if the app reads a value before the log is open."""
+        self._open_early = open_log
+
+    def known_previews(self) -> "Any":
+        """For api/preview.py: its results, by prefix, which hold until the copy's base changes."""
+        base = self.compaction.restored, self.store.snapshot.index
+        if not self._previews or self._previews[0] != base:
+            self._previews = base, {}
+        return self._previews[1]
+
+    def read_flash(self, read: "Any") -> None:
+        """Call that function in place of a step. Raises RuntimeError if it has interrupted one."""
+        if self._is_amid:  # That step may be using the store's buffers.
+            raise RuntimeError("shared data isn't loaded yet: read it in a task")
+        self._is_amid = True
+        try:
+            read()
+        finally:
+            self._is_amid = False
 
     def _latest_keys(self, prefix: bytes) -> "list[bytes]":
         from raft.api.preview import latest_keys
@@ -442,6 +464,15 @@ class Node(Driver):
             self.runner.start_app(name, function, args)
         else:
             self._waiting.append((name, function, args, False))
+
+    def release_tasks(self, only: str = "") -> int:
+        """Start those that wait for the copy, or only those of that name. Returns their number."""
+        tasks = [task for task in self._waiting if only in ("", task[0])]
+        self._waiting = [task for task in self._waiting if task not in tasks]
+        self._is_loading = bool(only)
+        for name, function, args, _ in tasks:
+            self.beside(name, function, *args)
+        return len(tasks)
 
     def _start_loaded(self, name: str, function: "Any", *args: object) -> None:
         """As `beside`, for code of the app that may read the local copy at once."""

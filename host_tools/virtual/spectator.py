@@ -29,8 +29,9 @@ class Spectator:
         """Never take that job's lock from now on, and don't count as a spare for it."""
         job.guard, job.state, job.reason = self, "declined", REASON
 
-    def add_proof(self, *arguments) -> None:
+    def add_proof(self, *arguments) -> tuple:
         """Its imitated pins prove nothing."""
+        return ()
 
     def guarded_taking(self, job, ttl_s: int) -> Taking:
         return _Refused(job.node, job.key, ttl_s, job)

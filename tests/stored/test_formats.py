@@ -10,7 +10,7 @@ from tests.stored.images import IMAGES, RELEASES, image_of
 
 
 def formats_in_manual():
-    """A row such as "founding 1, 2" or "outputs 1, lock names 1" names two. Only released ones count."""
+    """The released ones. A row such as "founding 1, 2" or "outputs 1, lock names 1" names two."""
     section = (PACKAGE / "manual" / "storage.md").read_text("utf-8").partition("\n## Formats\n")[2]
     lines = [line for line in section.splitlines() if "| unreleased |" not in line]
     rows = [line.split("|")[1].strip() for line in lines if line.startswith("|")]

@@ -102,11 +102,11 @@ class Guard:
             except ValueError:
                 pass
 
-    def add_proof(self, node, output, proof, proof_s) -> None:
-        """Raises ValueError."""
+    def add_proof(self, node, output, proof, proof_s) -> tuple:
+        """Returns what joins the node's `proofs`. Raises ValueError."""
         from board.app.proof import Proof
 
-        Proof(node, output, proof, proof_s)
+        return (Proof(node, output, proof, proof_s),)
 
     def guarded_taking(self, job, ttl_s: int) -> Taking:
         return GuardedTaking(self, job, ttl_s)

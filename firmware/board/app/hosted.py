@@ -29,7 +29,7 @@ def start(board, lives, node, serve):
         lives.running = running
         board.resume = lambda: asyncio.run(_until(task.done))
         if not IS_CLIENT:
-            node._open_early = lambda: _open_log(board, node)
+            node.open_on_read(lambda: _open_log(board, node))
     return _until(node.is_stopped)
 
 
@@ -37,7 +37,6 @@ def _open_log(board: "Board", node: "Node") -> None:
     """The app reads a value before the node's task has had its turn, and a read can't wait."""
     try:
         end_stage(BEFORE_OPEN)
-        node.events = board.events
         if board.lives.trial:
             node.about["trial"] = True
         board.open_log(node)

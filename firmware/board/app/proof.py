@@ -43,7 +43,6 @@ class Proof:
         self.output, self._read, self._allowed_ms = output, proof, int(1000 * proof_s)
         output.proof_ms = self._allowed_ms  # for raft/schedules/losses.py
         self._is_stuck = False
-        node.proofs = getattr(node, "proofs", ()) + (self,)
         self._fault, self.jobs = "", []  # that it has reported, and to which jobs
         node.beside("proof", self._watch)
 

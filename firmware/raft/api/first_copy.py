@@ -19,17 +19,9 @@ WATCHES_MS = 50  # for the first calls of `on_change`, whose values a task may n
 
 async def start_tasks(node: "Node") -> None:
     await _wait(node)
-    for task in node._waiting:
-        if task[0] == "on_change":
-            node.beside(task[0], task[1], *task[2])
-    later = [task for task in node._waiting if task[0] != "on_change"]
-    has_watches, node._waiting = len(later) < len(node._waiting), later
-    if has_watches:
+    if node.release_tasks("on_change"):
         await sleep_ms(WATCHES_MS)
-    node._is_loading = False
-    while node._waiting:
-        task = node._waiting.pop(0)
-        node.beside(task[0], task[1], *task[2])
+    node.release_tasks()
 
 
 async def _wait(node: "Node") -> None:

@@ -65,24 +65,15 @@ def _applied_value(node: "Node", key: bytes) -> "bytes | None":
 def _changes(node: "Node", prefix: bytes) -> dict:
     """prefix: of a dict, or a counter's key."""
     keep(__name__)  # A board that is alone may read in a loop for hours.
-    base = node.compaction.restored, node.store.snapshot.index
-    if not node._previews or node._previews[0] != base:
-        node._previews = base, {}
-    known = node._previews[1]
+    known = node.known_previews()
     if prefix not in known:
         known[prefix] = _scanned(node, prefix, prefix[-1:] == b"/")
     return known[prefix]
 
 
 def _scanned(node: "Node", wanted: bytes, is_prefix: bool) -> dict:
-    if node._is_amid:  # The interrupted step may be using the store's buffers.
-        raise RuntimeError("shared data isn't loaded yet: read it in a task")
     began, scan = ticks_ms(), _Scan(node, wanted, is_prefix)
-    node._is_amid = True
-    try:
-        scan.read_log(scan.read_base() + 1)
-    finally:
-        node._is_amid = False
+    node.read_flash(lambda: scan.read_log(scan.read_base() + 1))
     if node.runner:  # This time doesn't count against the app's task.
         node.runner.excused_ms += ticks_diff(ticks_ms(), began)
     return scan.found

@@ -107,7 +107,7 @@ def host(node, serve):
     if was_served:
         return _until_stopped(node)
     log = _Log(node)
-    node._open_early = log.open_once
+    node.open_on_read(log.open_once)
     return _serve(node, serve, log)
 
 

@@ -79,7 +79,7 @@ class Run:
         self.done_s = record.booked_s - schedule.timing.ahead_s
         self._started_ms = job.node.events.uptime()
         if MAY_PROVE:
-            self.proofs = getattr(job.node, "proofs", ())
+            self.proofs = job.node.proofs
         if MAY_REST:
             self.is_resting = False  # see rests.py
 

@@ -88,7 +88,8 @@ COSTLY = {"schedule", "job_control", "from_addresses", *DECLARING, "declared", "
 # Attributes by which the firmware's parts reach each other; they are no API.
 PLUMBING = {
     "deployed_on", "known_jobs", "log_device", "readings", "runner", "takings", "time_of_day",
-    "page_catalog", "page_status",
+    "page_catalog", "page_status", "proofs", "known_previews", "open_on_read", "read_flash",
+    "release_tasks",
 }  # fmt: skip
 # What the page's server uses beyond the API. It names PAGE, which no app can.
 PAGE = "<page>"

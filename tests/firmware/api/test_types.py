@@ -53,7 +53,10 @@ async def job(run: "Node.Run"):
     }
 """
 # These methods of the node are for the firmware's own parts.
-INTERNAL = {"begin", "beside", "do", "lock_session", "page_catalog", "page_status"}
+INTERNAL = {
+    "begin", "beside", "do", "known_previews", "lock_session", "open_on_read", "page_catalog",
+    "page_status", "read_flash", "release_tasks",
+}  # fmt: skip
 
 
 def load(name: str, **names: object) -> ModuleType:

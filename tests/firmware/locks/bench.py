@@ -71,6 +71,7 @@ class Node:
 
     id, capacities = 1, SimpleNamespace(epoch=b"\7")
     known_jobs = runner = cache = None
+    proofs = ()
     has_stopped = False
     age_ms = 0
 
