@@ -154,7 +154,9 @@ def take_over(world: World) -> None:
     dice = random.Random(world.seed + world.timeline.now)  # no client is one that was there before
     chance: Any = SimpleNamespace(**vars(os) | {"urandom": dice.randbytes})
     clock: Any = SimpleNamespace(
-        monotonic=lambda: world.timeline.now / 1000, sleep=lambda s: sleep(round(1000 * s))
+        monotonic=lambda: world.timeline.now / 1000,
+        sleep=lambda s: sleep(round(1000 * s)),
+        time=world.timeline.utc,
     )
     # None of this machine's networks is there, nor its name server.
     own = chance, chance, clock, Socket, clock, tuple, lambda node: (), clock, clock, clock

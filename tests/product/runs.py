@@ -67,7 +67,8 @@ class Runs:
         is_start = new.result == schedules.RUNNING and not (old and old.number == new.number)
         if is_start:
             self._start(new, now)
-        if not old:
+        is_imported = old and not old.number and new.number and not is_start
+        if not old or is_imported:
             return
         has_ended = old.result == schedules.RUNNING and (is_start or new.result != old.result)
         is_done = has_ended and new.result == schedules.DONE
