@@ -219,6 +219,7 @@ class Node:
         proof: int | Callable[[], object] | None = None,
         proof_s: float = 3,
         stop_on_overrun: bool = True,
+        stands_in: bool | None = None,
     ) -> _types.Output:
         """Return a pin that only the holder of `lock` can switch on.
 
@@ -228,6 +229,8 @@ class Node:
         min_off_s: the least seconds that it rests.
         proof: an input pin or a function that shows within `proof_s` seconds that the load runs.
         stop_on_overrun: whether a second overrun of `max_on_s` in a row stops the job.
+        stands_in: with a `proof`, whether it may run after another load of its lock has failed. By
+            default it may if the two have the same `proof`.
 
         Raises ValueError, and RuntimeError after `run` or where the library runs by itself.
         """

@@ -240,7 +240,7 @@ class Node(Driver):
 
     def output(
         self, pin: int, lock: str, safe: int = 0, *, active_low=False, max_on_s=0, min_off_s=0,
-        proof=None, proof_s=3, stop_on_overrun=True,
+        proof=None, proof_s=3, stop_on_overrun=True, stands_in=None,
     ):  # fmt: skip
         """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
         _require_unstarted(self, "output")
@@ -249,7 +249,7 @@ class Node(Driver):
             self, pin, key, safe, active_low, max_on_s, min_off_s, stop_on_overrun
         )
         if proof is not None:
-            self.proofs += output.job.guard.add_proof(self, output, proof, proof_s)
+            self.proofs += output.job.guard.add_proof(self, output, proof, proof_s, stands_in)
         return output
 
     def machine(self, name, machine):

@@ -1,4 +1,4 @@
-"""Finds the calls of `machine` that raise nothing, and yet put a load at risk."""
+"""Finds the calls that raise nothing, and yet put a load at risk."""
 
 from collections.abc import Callable
 from functools import wraps
@@ -18,6 +18,11 @@ SLEEP = (
     "nothing can switch pin {pin} off during `lightsleep`, while another board takes over: wait "
     "with `await asyncio.sleep()`"
 )
+STAND_IN = (
+    "only you know whether pin {pin} may run when the load at pin {other} has failed: give both "
+    "`stands_in=True` if they are zones or a lead and a lag pump, or `stands_in=False` if one "
+    "needs the other, as a heater needs its fan"
+)
 ADC = "pin {pin} is in ADC block 2, which reads 0 or fails beside Wi-Fi: {advice}"
 
 
@@ -25,6 +30,7 @@ class Misuses:
     def __init__(self, boot: Boot, findings: Findings) -> None:
         self._chip, self._pins, self._findings = boot.chip, boot.board.pins, findings
         self._outputs: dict[int, tuple[Any, int | None]] = {}  # by pin, with its safe level
+        self._limits: dict[int, object] = {}  # by pin: its lock and its limits
         self._timer = min(OUTPUTS_TIMER, max(boot.chip.spec.timers))
         self._timer_user: Place | None = None
         self._told: set[str] = set()
@@ -36,7 +42,21 @@ class Misuses:
 
     def watch_output(self, output: Any) -> None:
         self._outputs[output.number] = output, self._pins[output.number]
+        self._limits[output.number] = output.job, output.max_on_ms, output.rest_ms
         self._check_timer()
+        self._check_twins(output)
+
+    def _check_twins(self, output: Any) -> None:
+        """Outputs that are alike, but have different proofs, may well be meant to stand in."""
+        twins = [
+            proof
+            for proof in output.job.node.proofs
+            if self._limits.get(proof.output.number) == self._limits[output.number]
+            if proof.stands_in is None
+        ]
+        if twins and twins[-1].output is output and twins[0].sensor != twins[-1].sensor:
+            text = STAND_IN.format(pin=output.number, other=twins[0].output.number)
+            self._refuse(_caller(), text)
 
     def _note_level(self, pin: int, level: int | None) -> None:
         output, safe_level = self._outputs.get(pin, (None, None))

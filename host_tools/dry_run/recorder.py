@@ -102,8 +102,8 @@ class Recorder:
     def _followed(self, method: str, given: Mapping[str, Any], place: Place, result: Any) -> Any:
         """What the app gets in place of that result."""
         if method == "output":
-            self._loads.watch_output(result)
             self._misuses.watch_output(result)
+            self._loads.watch_output(result)
         elif method == "reading" and "report" not in vars(result):
             result.report = partial(self._report, result.report, place)
         elif method in LASTING:

@@ -2,8 +2,8 @@
 
 The board's relay may be dead, so the board gives way first. If the job comes back and the proof is
 still missing, the load has failed. The board then keeps the job for the outputs that can *stand
-in*: those with a proof of their own, by the same sensor or with the same limits, as other zones or
-a second pump have. Any other output may depend on the failed load, and stays off.
+in*: those with a proof by the same sensor, as other zones have, and those with `stands_in=True`,
+such as a second pump. Any other output may depend on the failed load, and stays off.
 
 A board that has lacked proof and gets it again says so at `_proof/PIN/LOCK`, as the padded list
 [1, a random number, the pins that were on]. The others then stop reporting those pins.
@@ -105,15 +105,12 @@ def _suspects(proof: "Proof", newcomers: int) -> int:
 
 def _stand_ins(proof: "Proof") -> list:
     """These include its own output."""
-    output = proof.output
+    job = proof.output.job
     return [
         one.output
-        for one in output.job.node.proofs
-        if one.output.job is output.job
-        and (
-            one.sensor == proof.sensor
-            or (one.output.max_on_ms, one.output.rest_ms) == (output.max_on_ms, output.rest_ms)
-        )
+        for one in job.node.proofs
+        if one.output.job is job
+        if one is proof or (one.sensor == proof.sensor if one.stands_in is None else one.stands_in)
     ]
 
 

@@ -102,11 +102,11 @@ class Guard:
             except ValueError:
                 pass
 
-    def add_proof(self, node, output, proof, proof_s) -> tuple:
+    def add_proof(self, node, output, *arguments) -> tuple:
         """Returns what joins the node's `proofs`. Raises ValueError."""
         from board.app.proof import Proof
 
-        return (Proof(node, output, proof, proof_s),)
+        return (Proof(node, output, *arguments),)
 
     def guarded_taking(self, job, ttl_s: int) -> Taking:
         return GuardedTaking(self, job, ttl_s)

@@ -59,7 +59,6 @@ class Output:
         for job in callers or self.jobs_in(holder) or self._unknown_callers(holder):
             if job not in self.owners:
                 self.owners.append(job)
-                job.has_switched = True
         if not self._waits():
             self.switch_on()
 

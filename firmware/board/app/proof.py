@@ -32,10 +32,12 @@ class Proof:
     _on_ms = _owed_ms = 0  # that time, and the end of it that no proof has followed
     _beside = _newcomers = 0  # the outputs that were on then: with a proof, and for the first time
 
-    def __init__(self, node, output, proof, proof_s) -> None:
+    def __init__(self, node, output, proof, proof_s, stands_in: "bool | None") -> None:
         if not (isinstance(proof_s, (int, float)) and 1 <= proof_s <= MAX_S):
             raise ValueError("proof_s is 1 to %d seconds: %.20r" % (MAX_S, proof_s))
-        self.sensor = proof
+        if stands_in not in (None, False, True):  # Any text would count as true.
+            raise ValueError("stands_in is true or false, unquoted: %.20r" % (stands_in,))
+        self.sensor, self.stands_in = proof, stands_in
         if type(proof) is int and proof != output.number:
             proof = machine.Pin(proof, machine.Pin.IN, machine.Pin.PULL_DOWN)  # for a broken wire
         if not callable(proof):

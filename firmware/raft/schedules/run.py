@@ -81,7 +81,7 @@ class Run:
         if MAY_PROVE:
             self.proofs = job.node.proofs
         if MAY_REST:
-            self.is_resting = False  # see rests.py
+            self.is_resting = self._was_lead = False  # see rests.py
 
     async def perform(self, function) -> None:
         """From STARTING to ENDED. Sets the result, unless its lock is lost."""
@@ -108,6 +108,9 @@ class Run:
             job.end_work()
         if self._stops:
             uncancel(asyncio.current_task())
+        if MAY_REST:
+            while self.is_resting:  # That ends with a shortfall.
+                await sleep_ms(LOOK_MS)
         if MAY_PROVE:  # The last step's proof may still come.
             self._ended_ms = self._ended_ms or job.node.events.uptime()
             while self.doubts and not (self.shortfall or self.error):
@@ -183,11 +186,11 @@ class Run:
         if self.replay and self.replay.defers(output) or MAY_PROVE and self.detour:
             return True
         if MAY_REST and not (self.is_resting or self.state != RUNNING or output.is_active):
-            if any([one.is_resting() for one in output.job.outputs]):
+            if output.is_resting():
                 from raft.schedules.rests import start_together
 
                 self.is_resting = True
-                self.job.node.beside("min_off_s", start_together, self)
+                self.job.node.beside("min_off_s", start_together, self, output, self._was_lead)
         return MAY_REST and self.is_resting
 
     async def sleep(self, seconds: float, repeat: "bool | None" = None) -> None:
@@ -205,6 +208,8 @@ class Run:
 
     def _plan(self, seconds: float, repeat: "bool | None") -> int:
         ms = milliseconds(seconds)
+        if MAY_REST:
+            self._was_lead = bool(repeat)
         if MAY_PROVE and self.proofs and ms:
             self.proofs[0].note_step(self, repeat)
         sleep = ms + sum([1 + output.number for output in self.job.owned()])

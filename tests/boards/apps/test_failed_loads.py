@@ -20,7 +20,7 @@ def proved(pin):
             print("flow at", pin)
             return True
 
-    return node.output(pin, lock="water", max_on_s=600, min_off_s=2, proof=flows)
+    return node.output(pin, lock="water", max_on_s=600, min_off_s=2, proof=flows, stands_in=True)
 
 a, b = proved(25), proved(26)
 """

@@ -98,6 +98,7 @@ MISTAKES = {
     daily("day = node.utc() // 86400 + 2440587.5\nday += 0.4  # here"): "Julian date",
     daily("uart.read()\ntry: print(2461192 + 0.1)  # here\nexcept OSError: pass", UART): "Julian",
     daily("end = node.utc() + 2.5 * 60  # here"): "keep it an `int`",
+    'node.output(25, "a", proof=18)\nnode.output(26, "a", proof=19)  # here': "stands_in=True",
     daily("machine.Pin(26).on()  # here"): "behind its guard",
     daily("machine.PWM(machine.Pin(26), duty=500)  # here"): "behind its guard",
     daily("pass", "machine.Timer(2, period=100, callback=id)  # here"): "timer 2 switches",
@@ -154,6 +155,9 @@ WARNINGS = {
 TWO_KINDS = "probe = dht.DHT22(machine.Pin(4)) if node.id < 250 else ds18x20.DS18X20(None)"
 SOUND = [
     TIMED % 90,
+    daily("pass", '[node.output(pin, "b", proof=18) for pin in (25, 27)]'),
+    daily("pass", '[node.output(n, "b", proof=n + 7, stands_in=False) for n in (25, 27)]'),
+    daily("pass", 'node.output(25, "b", proof=18)\nnode.output(27, "b", proof=19, max_on_s=9)'),
     daily("print((node.utc() - 946728000) / 86400, node.utc() // 86400 + 2440587.5, 3e6 / 7)"),
     daily("print(node.utc() + round(2.5 * 60), machine.ADC(machine.Pin(34)).read())"),
     daily("machine.lightsleep(100)\nrelay.on()\nprint(machine.Pin(26).value())"),

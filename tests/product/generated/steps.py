@@ -24,7 +24,7 @@ def output(pin, **options):
     return node.output(pin, lock="water", **options)
 
 def proved(pin):
-    return output(pin, proof=lambda: probe.flows(pin), proof_s=2)
+    return output(pin, proof=lambda: probe.flows(pin), proof_s=2, stands_in=True)
 
 async def step(run, outputs, seconds, repeat=None):
     for one in outputs:
