@@ -6,7 +6,7 @@ import math
 import sys
 from collections import Counter
 from dataclasses import dataclass, field
-from functools import wraps
+from functools import partial, wraps
 from typing import Any, NamedTuple
 
 from host_tools.dry_run.app_code import Place, callers, path_of
@@ -18,6 +18,7 @@ from host_tools.toolchain.analysis.expressions import last_name
 
 MAX_ROUNDS = 130  # of a loop in a run, which may be waiting for an input that never changes here
 SLEEPS = "sleep", "sleep_ms"
+CANCELLING = {"cancel", "wait_for", "wait_for_ms"}  # These may end a sleep early.
 OUTSIDE = "a takeover cuts a run that waits here with an output on: wait with run.sleep()"
 TOO_LONG = (
     "pin {pin} stays on for at least {on_s:g} s with the settings' defaults, so max_on_s={limit:g} "
@@ -43,7 +44,8 @@ class _Period:
     task: object
     is_in_run: bool
     on_s: float = 0
-    fixed_s: dict[Place, float] = field(default_factory=dict)  # the sleeps that no input changes
+    fixed_s: float = 0  # of that, what no input changes
+    sleeps: set[Place] = field(default_factory=set)
     is_timed: bool = True  # False once an input has changed, which may be what ends it
 
 
@@ -126,9 +128,27 @@ class Loads:
         for period in self._periods.values():
             if period.task is asyncio.current_task():
                 period.on_s += seconds
-                place = next(callers(), None)
-                if place and place not in period.fixed_s:  # Inputs may decide a loop's rounds.
-                    period.fixed_s[place] = seconds * self._is_fixed_sleep(place)
+                stack = [*callers()]
+                if stack and self._is_fixed_sleep(stack[0]):
+                    is_sure = stack[0] not in period.sleeps or all(
+                        map(self._has_fixed_rounds, stack)
+                    )
+                    period.fixed_s += seconds * is_sure
+                    period.sleeps.add(stack[0])
+
+    def _has_fixed_rounds(self, place: Place) -> bool:
+        """Whether no input decides how often the loops around that line go round."""
+        for loop in self._code.around(place):
+            if isinstance(loop, ast.While) and not isinstance(loop.test, ast.Constant):
+                return False
+            if isinstance(loop, ast.While | ast.For):
+                if any(isinstance(one, ast.If | ast.Try) for one in ast.walk(loop)):
+                    return False
+            if isinstance(loop, ast.For) and last_name(getattr(loop.iter, "func", loop)) == "range":
+                is_fixed = partial(self._findings.certainty.is_fixed, place.path)
+                if not all(is_fixed(one, True) for one in getattr(loop.iter, "args", ())):
+                    return False
+        return True
 
     def _is_fixed_sleep(self, place: Place) -> bool:
         """Whether the sources and the settings' defaults settle the length of the sleep there."""
@@ -149,7 +169,8 @@ class Loads:
             text = TOO_LONG if on_s >= limit else REPEATED
             text = text.format(pin=pin, on_s=on_s, limit=limit, twice_s=2 * on_s)
             is_own = period.place.path in self._code.own
-            if sum(period.fixed_s.values()) > limit and self._findings.reports_doubts and is_own:
+            is_certain = period.fixed_s >= limit and not CANCELLING & self._code.mentioned
+            if is_certain and self._findings.reports_doubts and is_own:
                 self._findings.add_mistake(period.place, text)
             else:
                 self._findings.add_warning(period.place, text, ("max_on_s", period.place))

@@ -1,16 +1,20 @@
 """Finds the calls that raise nothing, and yet put a load at risk."""
 
+import ast
+import sys
 from collections.abc import Callable
 from functools import wraps
+from pathlib import Path
 from typing import Any
 
-from host_tools.dry_run.app_code import Place, callers, is_library
+from host_tools.dry_run.app_code import AppCode, Place, callers, is_library, path_of
 from host_tools.dry_run.findings import Findings
+from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.simulation.boot import Boot
 from host_tools.toolchain.analysis.conflicts import OUTPUTS_TIMER
 
 UNGUARDED = (
-    "this switches pin {pin} on behind its guard, so it may stay on beside another board's: use "
+    "this can switch pin {pin} on behind its guard, so it may stay on beside another board's: use "
     "only what node.output() returns"
 )
 TIMER = "timer {timer} switches the guarded outputs off: use timer 0"
@@ -27,14 +31,18 @@ ADC = "pin {pin} is in ADC block 2, which reads 0 or fails beside Wi-Fi: {advice
 
 
 class Misuses:
-    def __init__(self, boot: Boot, findings: Findings) -> None:
+    def __init__(self, boot: Boot, code: AppCode, findings: Findings) -> None:
+        self._code = code
         self._chip, self._pins, self._findings = boot.chip, boot.board.pins, findings
         self._outputs: dict[int, tuple[Any, int | None]] = {}  # by pin, with its safe level
         self._limits: dict[int, object] = {}  # by pin: its lock and its limits
         self._timer = min(OUTPUTS_TIMER, max(boot.chip.spec.timers))
         self._timer_user: Place | None = None
+        self._plain: dict[int, Place] = {}  # by pin: where the app keeps a plain output of it
         self._told: set[str] = set()
         machine = boot.importer.module("machine")
+        machine.Pin.init = _observed(machine.Pin.init, self._note_pin)
+        machine.PWM.init = _observed(machine.PWM.init, self._note_pwm)
         machine.Timer.init = _observed(machine.Timer.init, self._note_timer)
         machine.ADC.read_uv = _observed(machine.ADC.read_uv, self._note_conversion)
         machine.lightsleep = _observed(machine.lightsleep, self._note_sleep)
@@ -44,6 +52,7 @@ class Misuses:
         self._outputs[output.number] = output, self._pins[output.number]
         self._limits[output.number] = output.job, output.max_on_ms, output.rest_ms
         self._check_timer()
+        self._check_plain(output.number)
         self._check_twins(output)
 
     def _check_twins(self, output: Any) -> None:
@@ -57,6 +66,30 @@ class Misuses:
         if twins and twins[-1].output is output and twins[0].sensor != twins[-1].sensor:
             text = STAND_IN.format(pin=output.number, other=twins[0].output.number)
             self._refuse(_caller(), text)
+
+    def _note_pin(self, pin: Any, mode: int = -1, *arguments: object, **named: object) -> None:
+        if mode in (pin.OUT, pin.OPEN_DRAIN):
+            self._note_plain(pin.id)
+
+    def _note_pwm(self, pwm: Any, *arguments: object, **named: object) -> None:
+        self._note_plain(pwm._pin)
+
+    def _note_plain(self, pin: int) -> None:
+        """An object that the app drops has only set a level, as before the guard exists."""
+        frame = sys._getframe()
+        while frame.f_back and Path(frame.f_code.co_filename).is_relative_to(PACKAGE):
+            if Path(frame.f_code.co_filename).is_relative_to(FIRMWARE):
+                return
+            frame = frame.f_back
+        place = Place(path_of(frame), frame.f_lineno)
+        around = self._code.around(place) if place.path else []
+        if around and not isinstance(around[-1], ast.Expr):
+            self._plain[pin] = place
+            self._check_plain(pin)
+
+    def _check_plain(self, pin: int) -> None:
+        if pin in self._outputs:
+            self._refuse(self._plain.get(pin), UNGUARDED.format(pin=pin))
 
     def _note_level(self, pin: int, level: int | None) -> None:
         output, safe_level = self._outputs.get(pin, (None, None))

@@ -46,7 +46,7 @@ class Recorder:
         self.runs: dict[str, object] = {}  # by the name that a scheduled function has for its run
         self._boot, self._code, self._nodes = boot, code, nodes
         self._around, self._findings, self._loads = around, findings, loads
-        self._misuses = Misuses(boot, findings)
+        self._misuses = Misuses(boot, code, findings)
         self._calls: list[Call] = []
         self._certain = 0
         self._is_whole = self._has_started = False

@@ -189,7 +189,7 @@ class Reading:
     def _compare_unscaled(self, number: float, shared: float, sampled_ms: int) -> None:
         """Only a gross difference is a fault on any scale.
 
-        But the source may be stuck if it doesn't change at all. A smaller difference then counts
+        But the source may be stuck if it hardly changes. A smaller difference then counts
         for long enough to start a vote, and never for so long that the verdict names a sensor.
         """
         if self.is_gross(number, shared):
@@ -198,7 +198,8 @@ class Reading:
                 self.challenged_ms = NEVER_MS
         else:
             gap = abs(number - shared)
-            is_suspect = shared == self._compared and (gap >= 1 or 10 * gap > abs(shared))
+            is_still = 8 * abs(shared - (self._compared or 0)) < gap
+            is_suspect = is_still and (gap >= 1 or 10 * gap > abs(shared))
             since_ms = sampled_ms - is_suspect * self.max_age_ms * 3 // 4
             self._agreed_ms, self.is_outvoted = max(self._agreed_ms, since_ms), False
             self._near_ms = sampled_ms

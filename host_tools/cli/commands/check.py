@@ -113,6 +113,7 @@ def _builds(described: Cluster, is_flashing: bool = False) -> list[_Build]:
         ]
         if app:
             notes += [*app_warnings.find(apps[member.id]), *timing.notes(described, member, apps)]
+            notes += measuring.warnings(apps[member.id])
         memory = board_plan.of(described, member, built)
         fresh = board_plan.fresh(described, member, built)
         notes += filter(None, [memory_advice.warning(memory, built.board, fresh)])

@@ -79,7 +79,8 @@ def _no_effect(described: Cluster, table: Table, key: str, apps: Collection[Desc
 def _is_left_out(key: str, apps: Collection[Description]) -> bool:
     """Whether there are outputs, and certainly none gets that argument."""
     calls = [call for app in apps for call in app.node_calls("output")]
-    may_pass = ({key, "safe"} & call.arguments.keys() or not call.is_complete for call in calls)
+    names = {key, "safe"} if key == "active_low" else {key}
+    may_pass = (any(map(call.get, names)) for call in calls)
     return bool(calls) and not any(may_pass)
 
 

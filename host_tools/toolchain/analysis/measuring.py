@@ -26,6 +26,7 @@ STEADY = {
     "list", "local", "max", "min", "pop", "range", "round", "sorted", "sum", "ticks_add",
     "ticks_diff", "zip",
 }  # fmt: skip
+CLOCKS = {"ticks_ms", "time", "utc"}
 PASSIVE = {"append", "expect", "print", "skip", "sleep", "ticks_ms", "time", "utc"}
 WRITES = "add", "cas", "put", "set", "update"
 RESETS = "clear", "reset", "tare", "value", "zero"
@@ -33,6 +34,15 @@ RESETS = "clear", "reset", "tare", "value", "zero"
 
 def mistakes(app: Description) -> list[str]:
     """One for each such loop in a function with `resume=True`, if a load may be on in it."""
+    return [text for text, is_certain in _found(app) if is_certain]
+
+
+def warnings(app: Description) -> list[str]:
+    """The same for a loop that may measure only a timeout, while it waits for something else."""
+    return [text for text, is_certain in _found(app) if not is_certain]
+
+
+def _found(app: Description) -> list[tuple[str, bool]]:
     nodes = [(path, node) for path, tree in app.trees.items() for node in ast.walk(tree)]
     functions = {node.name: (path, node) for path, node in nodes if isinstance(node, Function)}
     resumed = {(c.path, c.line) for c in app.node_calls("schedule") if c.get("resume") == 1}
@@ -45,9 +55,17 @@ def mistakes(app: Description) -> list[str]:
                 scheduled += [(path, node) for one in decorators if (path, one.lineno) in resumed]
             case ast.Call(ast.Call(), [given]) if last_name(given) in functions:
                 scheduled += [functions[last_name(given)]] * ((path, node.lineno) in resumed)
-    loops = Loops(functions, settings)
+    own = {node for _, function in scheduled for node in ast.walk(function)}
+    calls = [node.func for _, node in nodes if isinstance(node, ast.Call) and node not in own]
+    methods = {(_name(one.value), one.attr) for one in calls if isinstance(one, ast.Attribute)}
+    appended = {name for name, method in methods if method == "append"}
+    loops = Loops(
+        functions, settings, appended - {name for name, method in methods if method == "pop"}
+    )
     places = {place for one in scheduled for place in loops.measuring(*one)}
-    return [f"{APPS}/{path}, line {line}: {MEASURES}" for path, line in sorted(places)]
+    return [
+        (f"{APPS}/{path}, line {line}: {MEASURES}", sure) for path, line, sure in sorted(places)
+    ]
 
 
 class _Assignment(NamedTuple):
@@ -60,26 +78,49 @@ class _Assignment(NamedTuple):
 
 
 class Loops:
-    """Of one app. settings: the variables that hold its declared settings."""
+    """Of one app. settings: the variables that hold its declared settings.
 
-    def __init__(self, functions: Functions, settings: Collection[str]) -> None:
+    appended: the lists that grow outside the scheduled functions.
+    """
+
+    def __init__(self, functions: Functions, settings: Collection[str], appended: set[str]) -> None:
+        self._appended = appended
         self._functions = functions
         self._steady = STEADY | {*settings}
 
-    def measuring(self, path: str, function: Function) -> Iterator[tuple[str, int]]:
-        """The path and the line of each, in that function and in those that it calls."""
+    def measuring(self, path: str, function: Function) -> Iterator[tuple[str, int, bool]]:
+        """In that function and in those that it calls: (path, line, whether it is sure)"""
         called = {function: path} | self._called([function])
         others = [one for _, one in self._functions.values() if one not in called]
-        counts = {name for one in others for name in _counts(one)}
+        counts = self._counts(others)
         for one, own_path in called.items():
             loops = [node for node in ast.walk(one) if isinstance(node, ast.While | ast.For)]
             for loop in loops:
                 around = [outer for outer in loops if loop in ast.walk(outer)]
                 sleeps = "sleep" in _names(self._with_called([loop]))
                 if sleeps and not any(self._is_stored(one, outer) for outer in around):
-                    is_loaded = self._may_have_load(function, loop)
-                    if is_loaded and self._measures(one, loop, counts - _locals(one)):
-                        yield own_path, loop.lineno
+                    own = counts - _locals(one)
+                    if self._may_have_load(function, loop) and self._measures(one, loop, own):
+                        yield own_path, loop.lineno, not self._has_timeout(one, loop, own)
+
+    def _counts(self, others: list[Function]) -> set[str]:
+        """The variables that handlers and tasks add to, and those that they derive from these."""
+        outer = [one for f in others for one in _assignments(f) if one.name not in _locals(f)]
+        counts = {one.name for one in outer if one.is_sum} | self._appended
+        while more := {one.name for one in outer if counts & _names(one.inputs)} - counts:
+            counts |= more
+        return counts
+
+    def _has_timeout(self, function: Function, loop: ast.stmt, counts: set[str]) -> bool:
+        """Whether it has several ends, and all that it measures is the time."""
+        ends = [one for test in _exits(loop) for one in getattr(test, "values", [test])]
+        ends = [one for one in ends if not isinstance(one, ast.Constant)]
+        others = [
+            one
+            for one in ends
+            if not CLOCKS & _names(self._with_called([one, *_inputs(_behind(loop, [one]))]))
+        ]
+        return bool(others) and not self._measures(function, loop, counts, others)
 
     def _may_have_load(self, function: Function, loop: ast.stmt) -> bool:
         """False for a loop that only waits or samples before the function switches anything."""
@@ -95,12 +136,25 @@ class Loops:
         is_read = name.startswith("read") or name == "value" and not call.args
         return is_read or name in self._steady | self._functions.keys() | PASSIVE
 
-    def _measures(self, function: Function, loop: ast.stmt, counts: set[str]) -> bool:
-        exits = _exits(loop)
+    def _measures(
+        self,
+        function: Function,
+        loop: ast.stmt,
+        counts: set[str],
+        exits: list[ast.AST] | None = None,
+    ) -> bool:
+        exits = exits or _exits(loop)
         deciding = _behind(function, exits)
         inside = [one for one in deciding if one.line >= loop.lineno]
-        if counts & _names(self._with_called(exits + _inputs(deciding))):
+        # What starts afresh in each round is a rate, an average or a debounce, and no amount.
+        afresh = [one for one in inside if not one.is_sum]
+        is_rate = any(
+            counts & _names(one.inputs) and _is_subtracted(one.name, exits) for one in afresh
+        )
+        if counts & _names(self._with_called(exits + _inputs(deciding))) and not is_rate:
             return True
+        reset = {one.name for one in afresh if isinstance(one.inputs[0], ast.Constant)}
+        inside = [one._replace(is_sum=False) if one.name in reset else one for one in inside]
         sums = _inputs(one for one in inside if one.is_sum)
         if self._sensors(sums + _inputs(_behind(loop, sums))):
             return True
@@ -138,8 +192,12 @@ class Loops:
         pending = list(trees)
         while pending:
             for call in ast.walk(pending.pop()):
-                if isinstance(call, ast.Call) and last_name(call.func) in self._functions:
-                    path, function = self._functions[last_name(call.func)]
+                name = last_name(call.func if isinstance(call, ast.Call) else call)
+                if name in self._functions:
+                    path, function = self._functions[name]
+                    is_property = "property" in map(last_name, function.decorator_list)
+                    if not (isinstance(call, ast.Call) or is_property):
+                        continue
                     pending += [function] * (function not in found)
                     found[function] = path
         return found
@@ -190,7 +248,8 @@ def _assignments(tree: ast.AST) -> Iterator[_Assignment]:
     for node, tests in _guarded(tree, []):
         match node:
             case ast.AugAssign(target, _, value):
-                yield _Assignment(_name(target), node.lineno, [value, *tests], True)
+                is_filter = _name(target) in _names([value])  # as in `level += (new - level) / 4`
+                yield _Assignment(_name(target), node.lineno, [value, *tests], not is_filter)
             case ast.Assign(targets, value):
                 for name in (_name(one) for t in targets for one in getattr(t, "elts", [t])):
                     is_sum = isinstance(value, ast.BinOp) and name in map(
@@ -213,6 +272,6 @@ def _locals(function: Function) -> set[str]:
     return {n.id for n in nodes if isinstance(n, ast.Name) and type(n.ctx) is ast.Store} - shared
 
 
-def _counts(function: Function) -> set[str]:
-    """The variables outside it that it adds to."""
-    return {one.name for one in _assignments(function) if one.is_sum} - _locals(function)
+def _is_subtracted(name: str, trees: list[ast.AST]) -> bool:
+    differences = (one for one in _walk(trees) if isinstance(getattr(one, "op", None), ast.Sub))
+    return any(_name(getattr(one, "right", one)) == name for one in differences)

@@ -10,6 +10,7 @@ from host_tools.config.model import ESPNOW, TIME_SERVER, Cluster, Member
 from host_tools.toolchain.analysis import conflicts, estimate
 from host_tools.toolchain.analysis.description import COMPUTED, Call, Description
 from host_tools.toolchain.analysis.expressions import last_name
+from host_tools.toolchain.apps.app_folder import LIB
 
 SERVER_WAIT_S = 300  # ROUTER_MS of firmware/raft/daytime/readings.py, and the boards' start
 READING_TIME = "utc", "local_time"
@@ -25,7 +26,7 @@ def errors(cluster: Cluster, apps: Mapping[int, Description]) -> Iterator[str]:
         for call in () if cluster.clock.timezone else _local_calls(app):
             yield f"{call.place}: {_subject(call)} needs a time zone: {_zone_remedy(app)}"
         if not (cluster.clock.has_no_server or _has_source(cluster, apps)):
-            for call in [*_local_calls(app), *app.node_calls("utc")][:1]:
+            for call in [*_local_calls(app), *_time_calls(app, "utc")][:1]:
                 yield (
                     f"{call.place}: {_subject(call)} needs the time of day, which the boards lose "
                     f"in a power cut: {_source_remedy(cluster)}"
@@ -64,7 +65,8 @@ def started_clock(config: Mapping[str, Any], main: Path) -> dict[str, Any]:
 
 def _time_uses(nodes: list[ast.AST]) -> set[ast.expr]:
     """Neither `timezone.utc` nor a driver's method of the same name is one."""
-    own = {node.name for node in nodes if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)}
+    members = (one for node in nodes if isinstance(node, ast.ClassDef) for one in node.body)
+    own = {one.name for one in members if isinstance(one, ast.FunctionDef | ast.AsyncFunctionDef)}
     called = {node.func for node in nodes if isinstance(node, ast.Call)}
     return {
         node
@@ -80,7 +82,20 @@ def _is_daily(call: Call) -> bool:
 
 
 def _local_calls(app: Description) -> list[Call]:
-    return [*filter(_is_daily, app.node_calls("schedule")), *app.node_calls("local_time")[:1]]
+    return [*filter(_is_daily, app.node_calls("schedule")), *_time_calls(app, "local_time")[:1]]
+
+
+def _time_calls(app: Description, method: str) -> list[Call]:
+    """Also those of a node that has reached a function under another name, or through an alias."""
+    direct = {call.tree.func for call in estimate.calls_in(app.trees, {}) if call.tree}
+    uses = _time_uses([node for tree in app.trees.values() for node in ast.walk(tree)]) - direct
+    return app.node_calls(method) + [
+        Call(method, path, node.lineno, {})
+        for path, tree in app.trees.items()
+        for node in ast.walk(tree)
+        if isinstance(node, ast.Attribute) and node in uses and node.attr == method
+        if not path.startswith(f"{LIB}/")
+    ]
 
 
 def _subject(call: Call) -> str:

@@ -99,6 +99,8 @@ MISTAKES = {
     daily("uart.read()\ntry: print(2461192 + 0.1)  # here\nexcept OSError: pass", UART): "Julian",
     daily("end = node.utc() + 2.5 * 60  # here"): "keep it an `int`",
     'node.output(25, "a", proof=18)\nnode.output(26, "a", proof=19)  # here': "stands_in=True",
+    daily("pass", "raw = machine.Pin(26, machine.Pin.OUT)  # here"): "behind its guard",
+    daily("relay.on()  # here\nfor _ in range(3): await run.sleep(300)"): "max_on_s=900 cuts",
     daily("machine.Pin(26).on()  # here"): "behind its guard",
     daily("machine.PWM(machine.Pin(26), duty=500)  # here"): "behind its guard",
     daily("pass", "machine.Timer(2, period=100, callback=id)  # here"): "timer 2 switches",
@@ -110,6 +112,7 @@ MISTAKES = {
 }
 WARNINGS = {
     TIMED % 40: "raise it above 60",
+    daily("relay.on()  # here\nawait run.sleep(999)", "cut = asyncio.wait_for"): "max_on_s=900",
     daily("print(node.utc() + 5.5 * 3600)  # here"): "keep it an `int`",
     daily("relay.on()  # here\nawait run.sleep(50 * air.value)", AIR): "max_on_s=900 cuts",
     daily("if air.value < 30: run.skip('')\nrelay.on()  # here\nawait run.sleep(9e5)", AIR): "cuts",

@@ -15,11 +15,13 @@ from tests.support import dry_runs, projects
 HEAD = """
 a, b, c = [node.output(pin, "water") for pin in (25, 26, 27)]
 long_s = node.setting("long_s", 35)
-litres = 0
+litres, pulses = 0, []
 wet = flow = machine.Pin(4, machine.Pin.IN)
 def count(pin):
-    global litres
+    global litres, is_full
     litres += 1
+    is_full = litres >= 60
+    pulses.append(1)
 async def hold(run, output, seconds=3):
     output.on()
     await run.sleep(seconds)
@@ -53,6 +55,13 @@ LOOPS = [
     ("level = tank.read()\nwhile level < 9: ~(1); level = tank.read()", ""),
     ("left = soil.read()\nwhile left > 0: ~(1); left -= 1", ""),
     ("goal = scale.read() + 9\nwhile scale.read() < goal: ~(1)", MEASURES),
+    ("n = 0\nwhile n < 3:\n ~(1)\n if full.value(): n += 1\n else: n = 0", ""),
+    ("x = 0\nwhile x < 9: ~(1); x += (tank.read() - x) / 4", ""),
+    ("for _ in range(9):\n old = litres; ~(5)\n if litres - old > 50: break", ""),
+    ("end = node.utc() + 60\nwhile wet() and node.utc() < end: ~(1)", ""),
+    ("end = node.utc() + 60\nwhile litres < 60 and node.utc() < end: ~(1)", MEASURES),
+    ("while not is_full: ~(1)", MEASURES),
+    ("while len(pulses) < 60: ~(1)", MEASURES),
     ("scale.tare()\nwhile scale.read() < 9: ~(1)", MEASURES),
     ("n = 0\nwhile n < 9: ~(1); rate = flow.read(); n += rate", MEASURES),
     ("n = 0\nwhile n < 9:\n ~(1)\n if flow.value(): n += 1", MEASURES),
