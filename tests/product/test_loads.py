@@ -1,0 +1,106 @@
+"""Small apps whose loads meet a limit, a rest or a failed neighbour, judged by their pins."""
+
+import pytest
+
+from host_tools.testing import Project
+from tests.support import projects
+
+pytestmark = pytest.mark.slow
+
+JOG = """
+pump = node.output(26, lock="a", max_on_s=5)
+
+@node.exclusive("a")
+async def fill(number):
+    while True:
+        for seconds in 1, 3600:
+            pump.on()
+            await asyncio.sleep(seconds)
+            pump.off()
+            await asyncio.sleep(2)
+"""
+TWO_LOADS = """
+heater, mister = [node.output(pin, lock="a", max_on_s=5) for pin in (25, 26)]
+calls = node.counter("calls")
+
+@node.exclusive("a")
+async def tent(number):
+    call = await calls.add()
+    if call == 2 and {works}:
+        mister.on()
+        await asyncio.sleep(1)
+        mister.off()
+    (heater if call == 1 else mister).on()
+    await asyncio.sleep(3600)
+"""
+FAN = """
+fan = node.output(25, lock="a", max_on_s=600, proof=18)
+heater = node.output(26, lock="a", max_on_s=600, proof=lambda: True{more})
+
+@node.exclusive("a")
+async def heat(number):
+    fan.on()
+    await asyncio.sleep(6)
+    heater.on()
+    await asyncio.sleep(3600)
+"""
+RESTS = """
+pump = node.output(25, lock="a", min_off_s=8)
+valve = node.output(26, lock="a")
+
+@node.schedule("a", every_s=3600)
+async def water(run):
+    pump.on()
+    await run.sleep(2)
+    pump.off()
+    {rest}
+"""
+
+
+def lengths_s(project, pin):
+    periods = project._observer.periods(pin, 1)
+    return [(min(one.end, 1000 * project.now) - one.start) / 1000 for one in periods]
+
+
+def after(folder, app, seconds):
+    project = Project(projects.make(folder, app, 1), check=False)
+    with project:
+        project.run(seconds)
+        runs = project._client.job_history("a") if "schedule" in app else []
+        return {pin: lengths_s(project, pin) for pin in (25, 26)}, [run.result for run in runs]
+
+
+def test_a_jog_before_the_work_ends_no_row_of_overruns(tmp_path):
+    lengths, _ = after(tmp_path, JOG, 300)
+
+    assert sum(length > 4 for length in lengths[26]) == 2
+
+
+@pytest.mark.parametrize("works, overruns", [(True, 2), (False, 1)])
+def test_an_overrun_of_another_output_counts_until_this_one_has_worked(tmp_path, works, overruns):
+    lengths, _ = after(tmp_path, TWO_LOADS.format(works=works), 300)
+
+    assert sum(length > 4 for length in lengths[26]) == overruns
+
+
+@pytest.mark.parametrize("more", ["", ", stands_in=True"])
+def test_a_load_with_another_proof_goes_on_only_if_its_owner_says_so(tmp_path, more):
+    lengths, _ = after(tmp_path, FAN.format(more=more), 90)
+
+    assert bool(lengths[26]) == bool(more)
+
+
+@pytest.mark.parametrize(
+    "rest, pump_s, valve_s, result",
+    [
+        ("valve.on(); time.sleep_ms(400); valve.off()", 2, 0.4, "done"),
+        ("valve.on(); await run.sleep(1, True); pump.on(); await run.sleep(5)", 7, 13, "done"),
+        ("valve.on(); await run.sleep(1); pump.on(); await run.sleep(5)", 2, 6, "cut"),
+        ("pump.on(); await asyncio.sleep(3)", 2, 0, "cut"),
+    ],
+)
+def test_a_step_after_a_rest_gets_its_time_or_is_cut(tmp_path, rest, pump_s, valve_s, result):
+    lengths, results = after(tmp_path, RESTS.format(rest=rest), 40)
+
+    assert [sum(lengths[25]), sum(lengths[26])] == pytest.approx([pump_s, valve_s], abs=0.3)
+    assert results == [result]
