@@ -11,8 +11,7 @@ The thresholds, some of which each board applies as it makes its status:
 - A job's exception counts as `failed` until the same board runs it again or restarts, and for an
   hour at most. A run's result counts until the next run starts.
 - A job's `overrun` hides its other problems, and lasts until the owner unpauses it.
-- A job has `no_holder` if on every board it has returned, has given way, or can't take its lock;
-  and while a board keeps the lock after a return.
+- A job has `no_holder` if on every board it has returned, has given way, or can't take its lock.
 - A `load_failed` if two boards lack proof for the same pin, and either no other is ready for the
   job, or its last run wasn't done. Those boards are then not named.
 - A task is `failing` after three exceptions within an hour, other than for an outage. That ends

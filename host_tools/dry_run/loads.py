@@ -54,7 +54,7 @@ class Loads:
         self.switched: dict[int, bool] = {}  # see `Recording`
         self.rounds = Counter[object]()  # how often the app has slept, by the calls that led there
         self._boot, self._clock, self._findings = boot, boot.app_clock, findings
-        self._code, self._returns = findings._code, Returns(findings._code, findings)
+        self._code, self.returns = findings._code, Returns(boot, findings)
         self._outputs: dict[int, _Output] = {}
         self._periods: dict[int, _Period] = {}
         self._usual: set[Place] = set()  # the lines whose periods were timed with middling inputs
@@ -110,7 +110,7 @@ class Loads:
             if period and period.is_timed and period.task is asyncio.current_task():
                 self._check(pin, period)
         elif place := next(callers(), None):
-            self._returns.note_switch(output.guarded)
+            self.returns.note_switch(output.guarded)
             is_in_run = bool(output.guarded.job.schedule or output.guarded.job.sharers)
             self._periods.setdefault(pin, _Period(place, asyncio.current_task(), is_in_run))
 

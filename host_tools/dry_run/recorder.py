@@ -151,8 +151,14 @@ class Recorder:
     def _lasting(self, job: str, function: Function) -> Function:
         @wraps(function)
         async def repeat(*arguments: object) -> None:
-            while not await self._attempt(job, function, *arguments):
+            while True:
+                if job:
+                    self._loads.returns.note_call(job, function)
+                if await self._attempt(job, function, *arguments):
+                    break
                 await asyncio.sleep(RETRY_S)
+            if job:
+                self._loads.returns.note_return(job, function)
 
         return repeat
 

@@ -24,7 +24,6 @@ class _Job(NamedTuple):
     reason: str
     is_schedule: bool
     paused_s: int
-    keeps_lock: bool  # after its function has returned
 
 
 def summaries(
@@ -42,10 +41,7 @@ def summaries(
         board = title(seen, node)
         for name, one in status.jobs.items():
             reason = text.reason(one.reason)
-            job = _Job(
-                node, board, one.state, one.retry_s, reason, one.is_schedule, one.paused_s,
-                keeps_lock=one.trouble == "no_holder",
-            )  # fmt: skip
+            job = _Job(node, board, one.state, one.retry_s, reason, one.is_schedule, one.paused_s)
             jobs[name].append(job)
     for name, boards in sorted(jobs.items()):
         if (pin := stopping_pin(seen, name)) is not None:
@@ -114,8 +110,7 @@ def _why(job: _Job) -> str:
         verb = "failed" if job.state == "failed" else "gave way"
         return f"{job.board} {verb}{reason}, and retries once the lock is free for {job.seconds} s"
     if job.state == "done":
-        keeps = ", which keeps the lock since it has switched an output on" * job.keeps_lock
-        return f"its function has returned on {job.board}{keeps}"
+        return f"its function has returned on {job.board}"
     return f"{job.board} is {job.state}{reason}"
 
 
@@ -127,7 +122,7 @@ def _remedy(jobs: list[_Job]) -> str:
         return f"`raftctl logs {failed[0]}` shows the traceback"
     if any(job.state == "declined" for job in jobs):
         return "fix what makes the job give way"
-    if all(job.state == "done" for job in jobs) or any(job.keeps_lock for job in jobs):
+    if all(job.state == "done" for job in jobs):
         return (
             "a board runs it again only after a restart, so let the function loop, or "
             '`raise GiveWay("reason")` from raft.lock'

@@ -31,7 +31,7 @@ class Jobs:
                 self._schedules[key].check(able)
             elif not job.returned:
                 self._check_idle(key, job, job.boards & able)
-            elif not job.ttl_s or job.returned == job.boards or self._is_kept(key, job):
+            elif not job.ttl_s or job.returned == job.boards:
                 self._report_end(key, job)
 
     def add_warnings(self, has_faults: bool) -> None:
@@ -77,12 +77,6 @@ class Jobs:
             text = f"no board has run {job.name} for {now - since:.0f} s, though a majority was up"
             self._observer.report_now(IDLE, job.name, text)
 
-    def _is_kept(self, lock: str, job: Job) -> bool:
-        """Whether it has returned on a board that keeps the lock, having switched an output on."""
-        return any(
-            one and one.has_switched for one in (self._on_board(lock, id) for id in job.returned)
-        )
-
     def _on_board(self, lock: str, id: int) -> Any:
         """The firmware's Job on that board, or None."""
         boot = self._project._simulation.boards[id].boot
@@ -91,9 +85,10 @@ class Jobs:
     def _report_end(self, lock: str, job: Job) -> None:
         """A job without a load may be meant to end; so may one that switches it just once."""
         observer = self._observer
-        has_load = any(key[2] == lock for key in observer.guarded)
-        text = f"{job.name} has returned, and no board runs it: a lasting job must loop"
-        if has_load and job.has_loop:
+        starts = [len(observer.periods(*key[:2])) for key in observer.guarded if key[2] == lock]
+        if starts and (job.has_loop or max(starts) > 1):
+            text = f"{job.name} has run and returned on each board in turn: a lasting job must loop"
             observer.report_now(ENDED, f"end of {job.name}", text)
         else:
+            text = f"{job.name} has returned, and no board runs it: a lasting job must loop"
             observer.warn(f"end of {job.name}", text)

@@ -1,6 +1,4 @@
-"""The stop after overruns, writes to locks, deleted locks and jobs that return."""
-
-from random import Random
+"""The stop after overruns, writes to locks, and deleted locks."""
 
 import pytest
 
@@ -20,32 +18,11 @@ def test_each_type_of_job(plot, type):
     assert not simulate(LASTING.index(type), plot=plot, type=type).failure
 
 
-@pytest.mark.slow_variants
-@pytest.mark.parametrize("seed", range(1, 6))
-def test_a_job_that_returns_fills_once(seed):
-    assert not simulate(seed, plot=tanks.once).failure
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2])
 @pytest.mark.parametrize("plot", [tanks.stuck, tanks.writes, tanks.deletion])
 def test_beside_the_release(released, plot, seed):
     assert not simulate(seed, old=released, plot=plot).failure
-
-
-@pytest.mark.slow
-def test_boards_of_the_release_leave_a_returned_job_alone(released):
-    with Tank(1, "once", (3, 0), old=released) as tank:
-        assert not tanks.once(tank, Random(1))
-
-
-@pytest.mark.slow
-def test_the_verdict_names_a_job_that_has_returned():
-    with Tank(1, "once", (3, 0)) as tank:
-        tank.start()
-        tank.await_fill()
-
-        assert tank.verdict().problems == [("job pump", "no_holder")]
 
 
 @pytest.mark.slow

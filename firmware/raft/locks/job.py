@@ -24,14 +24,10 @@ class GiveWay(Exception):
 
 
 async def hold(node, key: bytes, ttl_s: int, function) -> None:
-    """Run `function(fencing number)` under the lock, until it returns. Turns go on for ever.
-
-    A function that has switched an output on keeps the lock after its return, or the next board
-    would repeat its work.
-    """
+    """Run `function(fencing number)` under the lock, until it returns. Turns go on for ever."""
     job = job_of(node, key)
-    job.ttl_s, is_done = ttl_s, False
-    while not is_done:
+    job.ttl_s = ttl_s
+    while True:
         try:
             async with job.new_taking(ttl_s) as number:
                 if not job.schedule:
@@ -42,14 +38,12 @@ async def hold(node, key: bytes, ttl_s: int, function) -> None:
                     job.end_work()
                 job.strikes = 0
                 if not (job.rotates or job.schedule):
-                    job.state, is_done = "done", True
-                    while job.has_switched:
-                        await sleep_ms(POLL_MS)
+                    job.state = "done"
+                    return
         except LockLost:
             job.note_change()
         except GiveWay:
             pass
-    job.state = "done"
 
 
 def job_of(node, key: bytes) -> "Job":
@@ -79,7 +73,6 @@ class Job:
     sharers: tuple = ()  # the schedules that take its lock for each run
     ttl_s = 0  # of its lock, if a board keeps that while all is well
     rotates = False
-    has_switched = False  # whether its present or last work has switched an output on
     holders: tuple = ()  # see turns.py
     benched = strikes = 0  # the turns that it still sits out, and that it got for its last failure
     failed_ms = 0  # the uptime then
@@ -129,7 +122,7 @@ class Job:
         return [output for job in jobs for output in job.outputs if self in output.owners]
 
     def begin_work(self, run) -> None:
-        self.run, self.task, self.has_switched = run, asyncio.current_task(), False
+        self.run, self.task = run, asyncio.current_task()
 
     def end_work(self) -> None:
         """Switch its outputs off, except those that another job wants too."""

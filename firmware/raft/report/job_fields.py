@@ -54,6 +54,4 @@ def _entry(job, now_ms: int) -> list:
 def _trouble(job, now_ms: int) -> str:
     """What this board sees to be wrong with the job, as a type of raft/verdict.py; or ""."""
     is_late = bool(job.schedule) and job.schedule.is_late and not job.schedule.record.paused_s
-    if job.state == "done" and job.has_switched and job.taking.left_ms() > 0:
-        return job.fault or "no_holder"  # It keeps the lock, so the boards that wait don't help.
     return job.fault or "late" * is_late or "unstable" * job.is_unstable(now_ms)

@@ -32,7 +32,7 @@ async def measure():
 async def heat(number):
     heater.value({is_on})
     {job}
-    await asyncio.sleep(9000)
+    await asyncio.Event().wait()
 
 @node.schedule("water", every_s=3600)
 async def water(run):

@@ -27,7 +27,7 @@ relay = node.output({PIN}, lock="pump", safe=0)
 @node.exclusive("pump")
 async def pump(number):
     relay.on()
-    await asyncio.sleep(3600)
+    await asyncio.Event().wait()
 
 node.run()
 """

@@ -125,7 +125,7 @@ pump = node.output(26, lock="pump", safe=node.settings["safe"])
 @node.exclusive("pump")
 async def work(number):
     pump.on()
-    await asyncio.sleep(9000)
+    await asyncio.Event().wait()
 
 node.run()
 """

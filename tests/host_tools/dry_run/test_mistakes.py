@@ -29,19 +29,19 @@ async def heat(number):
         relay.on()
         await asyncio.sleep(1)
 """
-ONCE = """relay = node.output(26, "a")
-@node.exclusive("a")
-async def prime(number):
-    relay.on()  # here
-    await asyncio.sleep(3)
-"""
+JOB = 'relay = node.output(26, "a")\n@node.exclusive("a")\nasync def prime(number):\n'
+ONCE = JOB + "    relay.on()  # here\n    await asyncio.sleep(3)\n"
 # The comment `# here` marks the line that has to be named.
 MISTAKES = {
     daily("relay.on()  # here\nawait run.sleep(1000)"): "max_on_s=900 cuts",
     daily("relay.on()  # here\nawait run.sleep(2 * run_s.value)"): "at least 1200 s",
-    LASTING % "if node.id == 250: return  # here": "raise GiveWay",
-    ONCE + 'node.schedule("b", every_s=60, lock="a")(lambda run: run.sleep(1))': "another name",
-    ONCE + 'async def flush():\n async with node.lock("a"): pass\nnode.task(flush)': "other users",
+    ONCE: "switches an output on and returns",
+    ONCE.replace("relay.on()", "if node.id == 250: relay.value(1)"): "@node.schedule",
+    ONCE.replace("relay.on()", "for one in [relay]: one.on()"): "while True",
+    ONCE.replace("relay.on()", "while True: break\n    relay.on()"): "and returns",
+    ONCE + "    while relay.value(): relay.off()": "and returns",
+    JOB
+    + "    if node.id == 250: await dose()\nasync def dose(): relay.on()  # here": "and returns",
     daily("if button.value == DOWN: relay.on()  # here", f"{BUTTON}\nDOWN = 0"): "without `()`",
     daily("relay.value(run_s.value and button.value)  # here", BUTTON): "without `()`",
     daily("print('hot: ' + 30); await run.sleep(3)  # here"): "TypeError",
@@ -166,7 +166,12 @@ SOUND = [
     daily("machine.lightsleep(100)\nrelay.on()\nprint(machine.Pin(26).value())"),
     daily("relay.on()", "machine.Pin(26, machine.Pin.OUT, value=0)\nmachine.Timer(0, period=9)"),
     "machine.Timer(2, period=99)\n@node.schedule('a', at='06:00')\nasync def water(run): pass",
-    ONCE,
+    ONCE + "    await asyncio.Event().wait()",
+    ONCE + "    await watch()\nasync def watch():\n    while True: return",
+    ONCE + "    try:\n        while True: raise KeyError\n    except KeyError: relay.off()",
+    ONCE.replace('"a")\nasync', '"a", rotate=True)\nasync'),
+    JOB + "    relay.off()",
+    LASTING % "if relay.value(): return",
     ONCE + "    while True:\n        if node.id: return",
     LASTING % "if node.id == 250: break",
     LASTING % "try: await asyncio.sleep(1)\n        except asyncio.CancelledError: return",

@@ -150,16 +150,10 @@ def test_a_named_pin_that_outlasts_its_job_is_stuck(tmp_path):
     assert [finding.type for finding in run.complete().findings] == ["stuck"]
 
 
-def test_a_job_that_leaves_its_loop_has_ended(tmp_path):
-    app = job("while not relay.value():\n    relay.on()\n    await asyncio.sleep(1)")
+def test_a_job_that_lacks_its_loop_has_ended(tmp_path):
+    app = job("relay.on()\nawait asyncio.sleep(1)\nrelay.off()")
 
     assert types(simulate(tmp_path, app, 12, nodes=3)) == ["ended"]
-
-
-def test_a_job_that_doses_once_gets_a_warning(tmp_path):
-    found = simulate(tmp_path, job("relay.on()\nawait asyncio.sleep(1)"), 12, nodes=3)
-
-    assert not found.findings and "a lasting job must loop" in "".join(report.lines(found))
 
 
 def test_the_pause_of_a_job_that_gives_way_is_not_idleness(tmp_path, monkeypatch):

@@ -83,14 +83,8 @@ async def job(number):
     while True:
         await borrow()
 """),
-    "once": ("pump", """
-@node.exclusive("pump", ttl_s)
-async def job(number):
-    if probe.is_able():
-        await fill(asyncio.sleep)
-"""),
 }  # fmt: skip
-LASTING = [type for type in JOBS if type != "once"]
+LASTING = [*JOBS]
 
 
 class Tank(Pump):
@@ -104,7 +98,7 @@ class Tank(Pump):
         settings = {"options": {"max_on_s": MAX_ON_S}} | settings
         super().__init__(Simulation(cluster(*shape, **settings), seed), 0, trace, firmware, app)
         self.new, self.old, self.run = firmware, old, self.simulation.run
-        self.is_stuck, self.unable = False, []
+        self.is_stuck = False
 
     def __enter__(self):
         return self
@@ -114,9 +108,7 @@ class Tank(Pump):
         self._folder.cleanup()
 
     def _probe(self, boot):
-        return SimpleNamespace(
-            is_stuck=lambda: self.is_stuck, is_able=lambda: boot.board not in self.unable
-        )
+        return SimpleNamespace(is_stuck=lambda: self.is_stuck)
 
     def install(self, firmware, boards=None):
         for board in boards or self.boards:
@@ -164,9 +156,9 @@ class Tank(Pump):
 def simulate(seed, trace=None, firmware=FIRMWARE, old=None, plot=None, type=None):
     """As `tests.product.seeds.simulate`. With `old`, boards change between the versions."""
     random, began = Random(seed), time.process_time()
-    plot = plot or random.choice((stuck, stuck, sticks_at_times, writes, deletion, once))
-    type = type or ("once" if plot is once else random.choice(LASTING))
-    shape = (3, 0) if plot is deletion or plot is once and old else random.choice(SHAPES)
+    plot = plot or random.choice((stuck, stuck, sticks_at_times, writes, deletion))
+    type = type or random.choice(LASTING)
+    shape = (3, 0) if plot is deletion else random.choice(SHAPES)
     settings = {"ttl_s": 60, "options": {}} if plot is deletion else {}
     with Tank(seed, type, shape, trace, firmware, old, **settings) as tank:
         tank.happened[f"tanks: {plot.__name__}"] += 1
@@ -279,18 +271,3 @@ def deletion(tank, random):
         tank.install(tank.new, others)
     has_successor = tank.run(150, lambda: tank.holder() in others)
     return "" if has_successor else "no board takes the deleted lock"
-
-
-def once(tank, random):
-    """A job fills the tank and returns. Some boards return without trying."""
-    tank.unable = random.sample(tank.boards, random.randrange(len(tank.boards)))
-    tank.start()
-    tank.await_fill()
-    if tank.old:
-        filled_by = relay_periods(tank.boards, 0)[0].board
-        others = [board for board in tank.boards if board.id != filled_by]
-        for board in others:
-            tank.install(tank.old, [board])
-            tank.run(8)
-    tank.run(40)
-    return "" if len(tank.lengths_s()) == 1 else f"the tank was filled for {tank.lengths_s()} s"
