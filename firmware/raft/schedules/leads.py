@@ -110,6 +110,9 @@ class Leads:
 
     def _primes(self, lead: Lead, mask: int, repeat: "bool | None") -> bool:
         """Follow a marked lead time to that mask. Returns whether it has primers."""
+        last = self._current
+        if last and last.is_marked and lead.is_unclear and not lead.followers & mask:
+            lead.followers = 0  # They were primers too.
         had, joined = lead.followers, mask & ~lead.allowed & ~lead.followers
         lead.followers = had & mask if had else joined
         if not had:

@@ -169,6 +169,9 @@ def test_no_takeover_shortens_a_lead_time_or_lengthens_an_unmarked_step(shape):
         ("ac8+ bc60", 1, 10, "ac8 bc50", ""),
         ("ac8+ bc60 b60", 2, 10, "", "as it was"),
         ("a8+ b5+ bc60", 2, 10, "a8 b5 bc50", ""),
+        ("a8+ b2+ c60", 2, 10, "a8 b2 c50", ""),
+        ("a8+ b2+ 3 c60", 3, 10, "a8 b2 c50", ""),
+        ("a8+ b2+ b20 c60", 3, 10, "c50", ""),
         ("a8+ b60 c60", 2, 10, "c50", ""),
         ("a8+ b60 a8+ c60", 3, 10, "a8 c50", ""),
         # Finished zones and doses
