@@ -34,7 +34,7 @@ def check(node, payload, at: int) -> None:
         if command[0] != CAS or not _keeps_lock(command, at, node.own_kv.get(head)):
             raise Refused(
                 "that key is a lock, which a write would break: use another key, or control its "
-                "job with `raftctl jobs`"
+                "job with `raftctl jobs`; if no app has it any more, delete it and _hold/NAME"
             )
     elif len(parts) > 1 and parts[0] in SIZES and _is_lock(node, parts[-1]):
         if expires or command[0] == ADD or not _is_record(parts[0], bytes(command[at:])):
