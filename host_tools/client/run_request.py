@@ -82,6 +82,8 @@ class _Request:
                 wanted = schedules.requesting(value, True, self._board, self._lock_paused_s())
             except ValueError as e:
                 remedy = "end the pause first" if self._is_paused(before) else "wait for its end"
+                if before.paused_s >= hold_format.STOPPED_S:
+                    remedy = "remove their cause, and then unpause it"
                 raise Refused(f"{self._name} can't start now, since {e}: {remedy}") from e
             self.number = before.number
             try:

@@ -87,6 +87,7 @@ def test_the_run_that_stops_its_job_counts_as_cut(type):
         started = [run.result for run in client.job_history(tank.job) if run.board]
         assert started == ["cut", "cut"]
         assert "pin 26" in next(job.reason for job in client.jobs() if job.name == tank.job)
+        assert tank.verdict().problems == [(f"job {tank.job}", "overrun")]
 
 
 def test_the_leader_knows_the_size_of_each_record():

@@ -46,7 +46,9 @@ def _activity(job) -> list:
 
 def _entry(job, now_ms: int) -> list:
     of_schedule = [job.schedule.due_s, job.schedule.record.paused_s] if job.schedule else []
-    if job.state == "failed" and now_ms - job.failed_ms > FAILED_MS:
+    # A run's failure belongs to its schedule, and leaves its shared lock without a pause.
+    is_of_run = job.sharers and not job.pause_s
+    if job.state == "failed" and (is_of_run or now_ms - job.failed_ms > FAILED_MS):
         return ["waiting", 0, ""] + of_schedule
     return [job.state, job.pause_s, job.reason] + of_schedule
 

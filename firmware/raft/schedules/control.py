@@ -44,7 +44,7 @@ def request_run(record, board: int = 0, lock_paused_s: int = 0) -> None:
     if record.result == "running":
         raise ValueError("run %d hasn't ended" % record.number)
     if record.paused_s >= STOPPED_S:
-        raise ValueError("it is stopped after two overruns: unpause it first")
+        raise ValueError("it is stopped after two overruns")
     if record.paused_s:
         raise ValueError("the schedule is paused")
     if lock_paused_s:
@@ -99,11 +99,12 @@ def runs(value, lock_value) -> list:
         number, code, board, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, value, at)
         result = "unknown" if found and code == 2 else RESULTS[code]
         is_missed, reason = code == 1, _text(reason)
-        has_length = (seconds or reason or result == "done") and code != 2 and seconds < ALL_DONE_S
+        # A run without a start was copied from the record, as after an import.
+        has_length = seconds or reason or result == "done" and stamp
         found.append({
             "number": None if is_missed else number, "result": result, "board": board or None,
             "utc": utc or None, "age_s": max(0, now - stamp) if now and stamp else None,
-            "seconds": seconds if has_length else None,
+            "seconds": seconds if has_length and code != 2 and seconds < ALL_DONE_S else None,
             "reason": reason or USUAL_REASONS.get(result, ""), "count": number if is_missed else 1,
         })  # fmt: skip
     return found

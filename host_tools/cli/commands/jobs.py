@@ -161,11 +161,15 @@ def _unpause(client: Client, name: str) -> Report:
 def _list(client: Client, as_json: bool) -> None:
     surveyed = survey.take(client, STATUS_S)
     found = read(client, surveyed.boards)
-    stopped = {where for where, type_ in surveyed.verdict.problems if type_ == "overrun"}
+    named = {where for where, type_ in surveyed.verdict.problems if type_ == "overrun"}
     if as_json:
         click.echo(json.dumps([asdict(job) for job in found]))
     elif found:
-        _print(client.cluster, found, bool(client.busy_nodes), stopped)
+        stops = {job.name: _stop_line(client, job.name) for job in found if job.paused_s is None}
+        _print(client.cluster, found, stops)
+        for job in found:
+            if f"job {job.name}" not in named:  # The verdict's `overrun` says all about it.
+                _print_notes(job, bool(client.busy_nodes), stops.get(job.name, ""))
     elif not client.busy_nodes:
         click.echo("No board reports a job: see node.schedule() and node.exclusive().", err=True)
     for trouble in health.troubles(surveyed):
@@ -206,8 +210,8 @@ def _when(cluster: Cluster, utc: int | None, age_s: int | None) -> str:
     return "" if age_s is None else f"at least {duration(1000 * age_s)} ago"
 
 
-def _print(cluster: Cluster, found: list[Job], is_any_busy: bool, stopped: set[str]) -> None:
-    """stopped: the subjects of the verdict's `overrun`, which says all about them."""
+def _print(cluster: Cluster, found: list[Job], stops: dict[str, str]) -> None:
+    """stops: by job, its `_stop_line`."""
     names = "job", "holder", "last run", "next run", "runs", "cut", "missed"
     table = tables.plain_table(*names, left=("job", "last run", "next run"))
     for column in table.columns[2:4]:
@@ -216,11 +220,15 @@ def _print(cluster: Cluster, found: list[Job], is_any_busy: bool, stopped: set[s
         cells: list[object] = ["not scheduled", "paused" * job.skips_next]
         if job.is_schedule:
             cells = [_last(cluster, job), _next(cluster, job), job.runs, job.cut, job.missed]
+        if stops.get(job.name):
+            cells[1] = "stopped"
         table.add_row(*(Text(_safe(cell)) for cell in (job.name, job.holder or UNTOLD, *cells)))
     tables.console().print(table)
-    for job in found:
-        for note in () if f"job {job.name}" in stopped else _notes(job, is_any_busy):
-            click.echo(_safe(f"job {job.name}: {note}"))
+
+
+def _print_notes(job: Job, is_any_busy: bool, stop: str) -> None:
+    for line in [stop] if stop else (f"job {job.name}: {one}" for one in _notes(job, is_any_busy)):
+        click.echo(_safe(line))
 
 
 def _safe(value: object) -> str:

@@ -27,6 +27,7 @@ def note(node, schedule, fields, run=None):
         ([(CUT, {"done_s": 4})], [{"seconds": 4, "reason": USUAL_REASONS["cut"]}]),
         ([(CUT, {"done_s": ALL_DONE_S})], [{"seconds": None, "utc": None}]),
         ([(CUT, None)], [{"seconds": None, "utc": None, "age_s": None}]),
+        ([({}, None)], [{"result": "done", "seconds": None}]),
         ([(CUT, {"shortfall": "ä" * 30})], [{"seconds": 0, "reason": "ä" * 22}]),
         ([({"result": "failed"}, {"error": OSError()})], [{"reason": "OSError()"}]),
         ([(RUNNING, {"shortfall": "late"})], [{"result": "running", "seconds": None}]),
