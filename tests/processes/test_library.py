@@ -219,7 +219,7 @@ def test_a_job_that_ignores_the_loss_of_its_lock_ends_the_program(tmp_path, inte
     @node.exclusive("job", ttl_s=5)
     async def stubborn(number):
         await node.client().delete(b"job")
-        await node.client().put(b"job", b"no lock")
+        await node.client().lock(b"job", b"another", 60)
         while True:
             try:
                 await asyncio.sleep(0.1)
