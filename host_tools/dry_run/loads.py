@@ -18,7 +18,8 @@ from host_tools.toolchain.analysis.expressions import last_name
 
 MAX_ROUNDS = 130  # of a loop in a run, which may be waiting for an input that never changes here
 SLEEPS = "sleep", "sleep_ms"
-CANCELLING = {"cancel", "wait_for", "wait_for_ms"}  # These may end a sleep early.
+# With these, an app may end a sleep early, or switch the output off during it.
+INTERRUPTING = {"cancel", "irq", "on_change", "task", "Timer", "wait_for", "wait_for_ms"}
 OUTSIDE = "a takeover cuts a run that waits here with an output on: wait with run.sleep()"
 TOO_LONG = (
     "pin {pin} stays on for at least {on_s:g} s with the settings' defaults, so max_on_s={limit:g} "
@@ -43,6 +44,7 @@ class _Period:
     place: Place
     task: object
     is_in_run: bool
+    is_by_on: bool  # If not, `value()` may follow an input.
     on_s: float = 0
     fixed_s: float = 0  # of that, what no input changes
     sleeps: set[Place] = field(default_factory=set)
@@ -112,7 +114,8 @@ class Loads:
         elif place := next(callers(), None):
             self.returns.note_switch(output.guarded)
             is_in_run = bool(output.guarded.job.schedule or output.guarded.job.sharers)
-            self._periods.setdefault(pin, _Period(place, asyncio.current_task(), is_in_run))
+            period = _Period(place, asyncio.current_task(), is_in_run, method == "on")
+            self._periods.setdefault(pin, period)
 
     def _note_sleep(self, seconds: float) -> object:
         task, stack = asyncio.current_task(), tuple(callers())
@@ -169,8 +172,8 @@ class Loads:
             text = TOO_LONG if on_s >= limit else REPEATED
             text = text.format(pin=pin, on_s=on_s, limit=limit, twice_s=2 * on_s)
             is_own = period.place.path in self._code.own
-            is_certain = period.fixed_s >= limit and not CANCELLING & self._code.mentioned
-            if is_certain and self._findings.reports_doubts and is_own:
+            is_certain = period.fixed_s >= limit and not INTERRUPTING & self._code.mentioned
+            if is_certain and period.is_by_on and self._findings.reports_doubts and is_own:
                 self._findings.add_mistake(period.place, text)
             else:
                 self._findings.add_warning(period.place, text, ("max_on_s", period.place))

@@ -12,7 +12,9 @@ from host_tools.dry_run.findings import Findings
 from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.simulation.boot import Boot
 from host_tools.toolchain.analysis.conflicts import OUTPUTS_TIMER
+from host_tools.toolchain.analysis.expressions import last_name
 
+FUNCTIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda
 UNGUARDED = (
     "this can switch pin {pin} on behind its guard, so it may stay on beside another board's: use "
     "only what node.output() returns"
@@ -75,7 +77,7 @@ class Misuses:
         self._note_plain(pwm._pin)
 
     def _note_plain(self, pin: int) -> None:
-        """An object that the app drops has only set a level, as before the guard exists."""
+        """An object that no function uses has only set a level, as before the guard exists."""
         frame = sys._getframe()
         while frame.f_back and Path(frame.f_code.co_filename).is_relative_to(PACKAGE):
             if Path(frame.f_code.co_filename).is_relative_to(FIRMWARE):
@@ -83,9 +85,20 @@ class Misuses:
             frame = frame.f_back
         place = Place(path_of(frame), frame.f_lineno)
         around = self._code.around(place) if place.path else []
-        if around and not isinstance(around[-1], ast.Expr):
+        if around and self._is_used(place.path, around[-1]):
             self._plain[pin] = place
             self._check_plain(pin)
+
+    def _is_used(self, path: str, statement: ast.stmt) -> bool:
+        """Whether that statement assigns the only value of a name that a function reads."""
+        names = {*map(last_name, getattr(statement, "targets", ()))}
+        names = {name for name in names if self._code.bound[path][name] <= 1}
+        functions = (one for one in self._code.everything if isinstance(one, FUNCTIONS))
+        nodes = (node for function in functions for node in ast.walk(function))
+        return any(
+            last_name(node) in names and isinstance(getattr(node, "ctx", None), ast.Load)
+            for node in nodes
+        )
 
     def _check_plain(self, pin: int) -> None:
         if pin in self._outputs:

@@ -1,7 +1,7 @@
 """Refuses a one-shot: an exclusive job that switches an output on and returns.
 
 A return passes the job on, so each board would repeat its work. A return from an endless loop is
-sound: it leaves a lasting job to a spare.
+sound: it leaves a lasting job to a spare. One that a condition may make harmless gets a warning.
 """
 
 import ast
@@ -51,7 +51,8 @@ class Returns:
             if not any(self._is_lasting(function, stack) for stack in stacks):
                 stack = min(stacks)
                 own = (place for place in stack if place.path in self._code.own)
-                self._findings.add(next(own, stack[0]), ONE_SHOT.format(name=name), True)
+                is_certain = self._is_straight(function)
+                self._findings.add(next(own, stack[0]), ONE_SHOT.format(name=name), is_certain)
 
     def _is_lasting(self, function: Function, stack: tuple[Place, ...]) -> bool:
         """Whether an endless loop is around that switch, or comes after it."""
@@ -65,23 +66,29 @@ class Returns:
         ]
         return any(map(_is_endless, self._reached(rest)))
 
-    def _source_proof(self, job: Any, function: Function) -> Place | None:
-        """The switch, if the source shows both that and the function's end."""
+    def _is_straight(self, function: Function) -> bool:
+        """Whether it surely ends, and asks neither a loop's condition nor the store if it is due."""
         found = dict(self._called(function, set()))
         if not found or any(isinstance(one.body[-1], ast.Raise) for one in found):
-            return None
+            return False
         if any(isinstance(one, ast.While | ast.AsyncFor) for one in self._reached(found)):
-            return None
-        places = []
-        for definition, one in found.items():
-            for node in ast.walk(definition):
-                if isinstance(node, ast.Await):
-                    callee = getattr(node.value, "func", node)
-                    if not (last_name(callee) in BRIEF or self._definition(_value(callee, one))):
-                        return None
-                elif isinstance(node, ast.Call) and _switches_on(node, one, job):
-                    places.append(Place((definition_of(one) or Place("", 0)).path, node.lineno))
-        return min(places, default=None)
+            return False
+        return all(
+            last_name(callee) in BRIEF or self._definition(_value(callee, one))
+            for definition, one in found.items()
+            for node in ast.walk(definition)
+            if isinstance(node, ast.Await) and (callee := getattr(node.value, "func", node))
+        )
+
+    def _source_proof(self, job: Any, function: Function) -> Place | None:
+        """The switch, if the source shows both that and the function's end."""
+        places = (
+            Place((definition_of(one) or Place("", 0)).path, node.lineno)
+            for definition, one in self._called(function, set())
+            for node in ast.walk(definition)
+            if isinstance(node, ast.Call) and _switches_on(node, one, job)
+        )
+        return min(places, default=None) if self._is_straight(function) else None
 
     def _called(self, function: object, seen: set[object]) -> Iterator[tuple[Any, Any]]:
         """(definition, function) of that one, and of the app's that it certainly calls."""

@@ -13,11 +13,11 @@ pump = node.output(26, lock="a", max_on_s=5)
 @node.exclusive("a")
 async def fill(number):
     while True:
-        for seconds in 1, 3600:
+        for seconds in 1, 1, 1, 3600:
             pump.on()
             await asyncio.sleep(seconds)
             pump.off()
-            await asyncio.sleep(2)
+            await asyncio.sleep(4)
 """
 TWO_LOADS = """
 heater, mister = [node.output(pin, lock="a", max_on_s=5) for pin in (25, 26)]
@@ -34,8 +34,8 @@ async def tent(number):
     await asyncio.sleep(3600)
 """
 FAN = """
-fan = node.output(25, lock="a", max_on_s=600, proof=18)
-heater = node.output(26, lock="a", max_on_s=600, proof=lambda: True{more})
+fan = node.output(25, lock="a", max_on_s=600, proof=18, stands_in={of_fan})
+heater = node.output(26, lock="a", max_on_s=600, proof=lambda: True, stands_in={of_heater})
 
 @node.exclusive("a")
 async def heat(number):
@@ -83,18 +83,20 @@ def test_an_overrun_of_another_output_counts_until_this_one_has_worked(tmp_path,
     assert sum(length > 4 for length in lengths[26]) == overruns
 
 
-@pytest.mark.parametrize("more", ["", ", stands_in=True"])
-def test_a_load_with_another_proof_goes_on_only_if_its_owner_says_so(tmp_path, more):
-    lengths, _ = after(tmp_path, FAN.format(more=more), 90)
+@pytest.mark.parametrize("of_fan, of_heater", [(None, None), (False, True), (True, True)])
+def test_a_load_with_another_proof_goes_on_only_if_its_owner_says_so(tmp_path, of_fan, of_heater):
+    lengths, _ = after(tmp_path, FAN.format(of_fan=of_fan, of_heater=of_heater), 90)
 
-    assert bool(lengths[26]) == bool(more)
+    assert bool(lengths[26]) == bool(of_fan)
 
 
 @pytest.mark.parametrize(
     "rest, pump_s, valve_s, result",
     [
         ("valve.on(); time.sleep_ms(400); valve.off()", 2, 0.4, "done"),
-        ("valve.on(); await run.sleep(1, True); pump.on(); await run.sleep(5)", 7, 13, "done"),
+        ("pump.on(); valve.on(); await run.sleep(10)", 12, 10, "done"),
+        ("pump.on(); valve.on(); await run.sleep(1); pump.off(); await run.sleep(9)", 2, 10, "cut"),
+        ("pump.on(); await asyncio.sleep(3); pump.off()", 2, 0, "cut"),
         ("valve.on(); await run.sleep(1); pump.on(); await run.sleep(5)", 2, 6, "cut"),
         ("pump.on(); await asyncio.sleep(3)", 2, 0, "cut"),
     ],

@@ -2,8 +2,8 @@
 
 The board's relay may be dead, so the board gives way first. If the job comes back and the proof is
 still missing, the load has failed. The board then keeps the job for the outputs that can *stand
-in*: those with a proof by the same sensor, as other zones have, and those with `stands_in=True`,
-such as a second pump. Any other output may depend on the failed load, and stays off.
+in*: those with a proof by the same sensor, as other zones have, or else all with `stands_in=True`,
+such as two pumps. Any other output may depend on the failed load, and stays off.
 
 A board that has lacked proof and gets it again says so at `_proof/PIN/LOCK`, as the padded list
 [1, a random number, the pins that were on]. The others then stop reporting those pins.
@@ -110,8 +110,14 @@ def _stand_ins(proof: "Proof") -> list:
         one.output
         for one in job.node.proofs
         if one.output.job is job
-        if one is proof or (one.sensor == proof.sensor if one.stands_in is None else one.stands_in)
+        if one is proof or _are_alike(one, proof)
     ]
+
+
+def _are_alike(one: "Proof", other: "Proof") -> bool:
+    if one.stands_in is None and other.stands_in is None:
+        return one.sensor == other.sensor and one.output.proof_ms == other.output.proof_ms
+    return bool(one.stands_in and other.stands_in)
 
 
 def _switch_off(output: "Output") -> None:
@@ -212,11 +218,15 @@ async def _keep_off(proof: "Proof") -> None:
 
 
 def _bar(proof: "Proof", is_failed: bool) -> None:
-    """Keep the failed output off; and while the app wants it, all that can't stand in."""
+    """Keep the failed output off; and all, while the app wants it and one that can't stand in.
+
+    That one may need the failed load, and the stand-ins may need that one, as a pump its valve.
+    """
     output, stand_ins = proof.output, _stand_ins(proof)
     bit = 1 << output.number
+    is_mixed = any([one.owners and one not in stand_ins for one in output.job.outputs])
     for one in output.job.outputs:
-        if is_failed and (one is output or output.owners and one not in stand_ins):
+        if is_failed and (one is output or output.owners and (is_mixed or one not in stand_ins)):
             if not one.bars:
                 _switch_off(one)
             one.bars |= bit

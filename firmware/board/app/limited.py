@@ -20,6 +20,7 @@ POLL_MS = 100
 SHARE_MS = 500
 WRITES, MIN_STEP_S, MAX_STEP_S = 16, 2, 60  # It is shared so often within `max_on_s`.
 CALM_MS = 10000  # A shorter pause may be part of the work that overruns, as after a jog.
+CALM_TIMES = 10  # So many regular on-times end a row however short the pauses are.
 IDLE_MS = 60000  # An app that leaves the output off for so long has ended the count.
 
 
@@ -31,6 +32,7 @@ class Limits:
         self._user = output.job  # the job that has it on, or had it on last
         self._own_row = 1 + len(output.job.outputs)  # It is about to join those.
         self._regular = None  # the taking under which it last had a regular on-time
+        self._times = 0  # of those, since its own row began
         self._switched_at = ticks_ms()
         self._taking = None  # the last that this board has had
         self._is_resting = self._is_wanted = False
@@ -61,12 +63,14 @@ class Limits:
             user = self._user
             if self._output.taking.left_ms() > 0 and user.taking.left_ms() > 0:
                 self._regular = self._output.taking
+                self._times += self._row() == self._own_row
                 if not (MAY_KEEP_LOCKS and self._carries):
                     self._end_row()
 
     def _end_row(self) -> None:
-        if self._row() == self._own_row:
+        if self._times and self._row() == self._own_row:
             self._user.new_row = 0, 0
+        self._times = 0
 
     def _row(self) -> int:
         user = self._user
@@ -99,7 +103,7 @@ class Limits:
                 # Another output's overrun counts too, unless this one has worked since.
                 stops = row == self._own_row or row and self._regular is not output.taking
                 self._user.new_row = self._own_row, (STOPPED_S + output.number) * bool(stops)
-                self._regular = None
+                self._times = 0
             output.taking.abandon("pin %d was on for longer than max_on_s" % output.number)
         return left_ms
 
@@ -113,12 +117,11 @@ class Limits:
         self._carries = not (job.schedule or job.sharers)
         key = (ON_PREFIX + b"%d/" % job.outputs.index(output) + job.key)[:MAX_KEY]
         step_s = min(max(MIN_STEP_S, output.max_on_ms // 1000 // WRITES), MAX_STEP_S)
-        known, has_read, stored_s, idle_ms, calm_ms = None, False, 0, 0, 0
+        known, has_read, stored_s, idle_ms = None, False, 0, 0
         while self._carries:
             await sleep_ms(SHARE_MS)
-            calm_ms = calm_ms + SHARE_MS * (not output.is_active) if self._regular else 0
-            if calm_ms >= CALM_MS:
-                calm_ms = 0
+            is_calm = not output.is_active and ticks_diff(ticks_ms(), self._switched_at) >= CALM_MS
+            if is_calm or self._times >= CALM_TIMES:
                 self._end_row()
             idle_ms = idle_ms + SHARE_MS if output.taking and not output.owners else 0
             if idle_ms >= min(IDLE_MS, output.max_on_ms) + output.rest_ms:

@@ -4,7 +4,7 @@ import asyncio
 
 import machine
 
-from raft.interpreter import sleep_ms
+from raft.interpreter import MAY_REST, sleep_ms
 from raft.locks.locking import LockLost
 
 POLL_MS = 100
@@ -119,6 +119,8 @@ class Output:
         for job in self.owners:
             if job.run and job not in callers:
                 job.run.fall_short("pin %d was switched off under it" % self.number)
+            elif MAY_REST and job.run and not self.is_active:
+                job.run.check_rests()
         self.rest()
 
     def rest(self) -> None:

@@ -81,7 +81,7 @@ class Run:
         if MAY_PROVE:
             self.proofs = job.node.proofs
         if MAY_REST:
-            self.is_resting = self._was_lead = False  # see rests.py
+            self.is_resting = self.may_wait = False  # see rests.py
 
     async def perform(self, function) -> None:
         """From STARTING to ENDED. Sets the result, unless its lock is lost."""
@@ -93,6 +93,8 @@ class Run:
                 job.node.events("run_started", name=name, number=self.number, done_s=self.done_s)
                 job.begin_work(self)
                 await function(self)
+                if MAY_REST:
+                    self.check_rests()
                 if not (self.replay.finish() if self.replay else self.state != REPLAYING):
                     self.cut("nothing was left to resume")
         except asyncio.CancelledError:
@@ -108,9 +110,6 @@ class Run:
             job.end_work()
         if self._stops:
             uncancel(asyncio.current_task())
-        if MAY_REST:
-            while self.is_resting:  # That ends with a shortfall.
-                await sleep_ms(LOOK_MS)
         if MAY_PROVE:  # The last step's proof may still come.
             self._ended_ms = self._ended_ms or job.node.events.uptime()
             while self.doubts and not (self.shortfall or self.error):
@@ -189,8 +188,8 @@ class Run:
             if output.is_resting():
                 from raft.schedules.rests import start_together
 
-                self.is_resting = True
-                self.job.node.beside("min_off_s", start_together, self, output, self._was_lead)
+                self.is_resting, self.may_wait = True, False
+                self.job.node.beside("min_off_s", start_together, self)
         return MAY_REST and self.is_resting
 
     async def sleep(self, seconds: float, repeat: "bool | None" = None) -> None:
@@ -209,7 +208,7 @@ class Run:
     def _plan(self, seconds: float, repeat: "bool | None") -> int:
         ms = milliseconds(seconds)
         if MAY_REST:
-            self._was_lead = bool(repeat)
+            self.may_wait = seconds >= PLANNED_S
         if MAY_PROVE and self.proofs and ms:
             self.proofs[0].note_step(self, repeat)
         sleep = ms + sum([1 + output.number for output in self.job.owned()])
@@ -218,11 +217,15 @@ class Run:
             self.planned_s += ms // 1000
         return ms
 
+    def check_rests(self) -> None:
+        """It falls short if an output that it wants is still resting."""
+        for output in self.job.owned():
+            if not output.is_active and output.is_resting():
+                self.fall_short("min_off_s kept pin %d off" % output.number)
+
     async def _pause(self, ms: int) -> None:
         if MAY_REST and ms:
-            for output in self.job.owned():
-                if not output.is_active and output.is_resting():
-                    self.fall_short("min_off_s kept pin %d off" % output.number)
+            self.check_rests()
         await sleep_ms(ms)
         if MAY_PROVE and ms:
             for proof in self.proofs:

@@ -58,10 +58,10 @@ def _found(app: Description) -> list[tuple[str, bool]]:
     own = {node for _, function in scheduled for node in ast.walk(function)}
     calls = [node.func for _, node in nodes if isinstance(node, ast.Call) and node not in own]
     methods = {(_name(one.value), one.attr) for one in calls if isinstance(one, ast.Attribute)}
-    appended = {name for name, method in methods if method == "append"}
-    loops = Loops(
-        functions, settings, appended - {name for name, method in methods if method == "pop"}
-    )
+    compared = (node.left for _, node in nodes if isinstance(node, ast.Compare))
+    sized = {ast.unparse(one) for one in compared}
+    appended = {name for name, method in methods if method == "append" and f"len({name})" in sized}
+    loops = Loops(functions, settings, appended)
     places = {place for one in scheduled for place in loops.measuring(*one)}
     return [
         (f"{APPS}/{path}, line {line}: {MEASURES}", sure) for path, line, sure in sorted(places)
@@ -80,7 +80,7 @@ class _Assignment(NamedTuple):
 class Loops:
     """Of one app. settings: the variables that hold its declared settings.
 
-    appended: the lists that grow outside the scheduled functions.
+    appended: the lists that grow outside the scheduled functions, and serve by their lengths.
     """
 
     def __init__(self, functions: Functions, settings: Collection[str], appended: set[str]) -> None:
@@ -99,14 +99,15 @@ class Loops:
                 around = [outer for outer in loops if loop in ast.walk(outer)]
                 sleeps = "sleep" in _names(self._with_called([loop]))
                 if sleeps and not any(self._is_stored(one, outer) for outer in around):
-                    own = counts - _locals(one)
+                    own = counts - _locals(one) - _reset(loop)
                     if self._may_have_load(function, loop) and self._measures(one, loop, own):
                         yield own_path, loop.lineno, not self._has_timeout(one, loop, own)
 
     def _counts(self, others: list[Function]) -> set[str]:
         """The variables that handlers and tasks add to, and those that they derive from these."""
         outer = [one for f in others for one in _assignments(f) if one.name not in _locals(f)]
-        counts = {one.name for one in outer if one.is_sum} | self._appended
+        sums = ({one.name for one in _assignments(f) if one.is_sum} - _reset(f) for f in others)
+        counts = {one.name for one in outer} & set().union(*sums) | self._appended
         while more := {one.name for one in outer if counts & _names(one.inputs)} - counts:
             counts |= more
         return counts
@@ -153,13 +154,16 @@ class Loops:
         )
         if counts & _names(self._with_called(exits + _inputs(deciding))) and not is_rate:
             return True
-        reset = {one.name for one in afresh if isinstance(one.inputs[0], ast.Constant)}
+        reset = _reset(loop)
         inside = [one._replace(is_sum=False) if one.name in reset else one for one in inside]
         sums = _inputs(one for one in inside if one.is_sum)
         if self._sensors(sums + _inputs(_behind(loop, sums))):
             return True
         renewed = {one.name for one in inside}
-        before = _inputs(one for one in deciding if one.name not in renewed)
+        earlier = [one for one in deciding if one.name not in renewed]
+        # A first reading that only chooses the goal is no starting point.
+        goals = _names([*exits, *(_amount(one.inputs[0]) for one in deciding)])
+        before: list[ast.AST] = [_amount(one.inputs[0]) for one in earlier if one.name in goals]
         for statement in ast.walk(function):
             match statement:
                 case ast.Expr(ast.Call() as call) if call.lineno < loop.lineno:
@@ -270,6 +274,17 @@ def _locals(function: Function) -> set[str]:
     nodes = list(ast.walk(function))
     shared = {n for one in nodes if isinstance(one, ast.Global | ast.Nonlocal) for n in one.names}
     return {n.id for n in nodes if isinstance(n, ast.Name) and type(n.ctx) is ast.Store} - shared
+
+
+def _reset(tree: ast.AST) -> set[str]:
+    """The variables to which it assigns a constant."""
+    assigned = (one for one in _assignments(tree) if not one.is_sum)
+    return {one.name for one in assigned if isinstance(one.inputs[0], ast.Constant)}
+
+
+def _amount(value: ast.AST) -> ast.AST:
+    """That expression without its condition."""
+    return ast.Tuple([value.body, value.orelse]) if isinstance(value, ast.IfExp) else value
 
 
 def _is_subtracted(name: str, trees: list[ast.AST]) -> bool:

@@ -158,6 +158,7 @@ WARNINGS = {
 TWO_KINDS = "probe = dht.DHT22(machine.Pin(4)) if node.id < 250 else ds18x20.DS18X20(None)"
 SOUND = [
     TIMED % 90,
+    daily("pass", "first = machine.Pin(26, machine.Pin.OUT, value=0)"),
     daily("pass", '[node.output(pin, "b", proof=18) for pin in (25, 27)]'),
     daily("pass", '[node.output(n, "b", proof=n + 7, stands_in=False) for n in (25, 27)]'),
     daily("pass", 'node.output(25, "b", proof=18)\nnode.output(27, "b", proof=19, max_on_s=9)'),

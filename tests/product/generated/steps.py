@@ -50,8 +50,9 @@ async def water(number):
     lead.on()
     await asyncio.sleep({delay_s})
     lag.on()
-    doser.on()
-    await asyncio.sleep(3600)
+    while True:
+        doser.value(probe.flows(0))
+        await asyncio.sleep(1)
 
 node.run()
 """
@@ -128,11 +129,11 @@ def rests(garden, random, between=None):
     """A pump that has to rest between the zones shortens none of them."""
     rest_s, resume = random.choice((2, 9, 25)), random.random() < 0.5
     outputs = f"pump, valves = output({PUMP}, min_off_s={rest_s}), [*map(output, {ZONES})]"
-    _start(garden, outputs, "for valve in valves: await step(run, [valve, pump], 6)", resume)
+    _start(garden, outputs, "for valve in valves: await step(run, [valve, pump], 12)", resume)
     run = _finish(garden)
     on_s = [_on_s(garden, pin) for pin in ZONES] + [_on_s(garden, PUMP) / len(ZONES)]
-    if run.result != "done" or any(abs(seconds - 6) > SLACK_S for seconds in on_s):
-        return f"the run is {run.result}, and its steps of 6 s get {on_s}"
+    if run.result != "done" or any(abs(seconds - 12) > SLACK_S for seconds in on_s):
+        return f"the run is {run.result}, and its steps of 12 s get {on_s}"
     return ""
 
 
@@ -177,9 +178,12 @@ def dead_zone(garden, random, between=None):
 
 
 def burnt_lead(garden, random, between=None):
-    """The lag pump runs, and the doser doesn't. After the repair no board is blamed."""
+    """The lag pump runs, but never beside a doser. After the repair no board is blamed."""
     lead, lag, is_burnt = *ZONES[:2], [True]
-    garden._flows = lambda pin: not (pin == lead and is_burnt) and _is_on(garden, pin)
+    doses = []  # The app asks for that as the flow of pin 0.
+    garden._flows = lambda pin: (
+        not (pin == lead and is_burnt) and _is_on(garden, pin) if pin else bool(doses)
+    )
     _use(garden, LEAD_AND_LAG.format(delay_s=random.choice((0, 1, 10))))
     garden.start()
     if between:
@@ -195,6 +199,10 @@ def burnt_lead(garden, random, between=None):
         return f"with a burnt pin {lead}, a minute gives {on_s}"
     if f"pin {lead}" not in text or " on node " in text and not between:
         return f"no board gets proof for pin {lead}, but the verdict is: {text}"
+    doses.append(True)
+    garden.run(3)
+    if not _is_on(garden, lead) and (_is_on(garden, PRIMER) or _is_on(garden, lag)):
+        return "the app wants an output that can't stand in, and yet one is on"
     is_burnt.clear()
     garden.run(300, lambda: _is_on(garden, lead))
     garden.run(8)
