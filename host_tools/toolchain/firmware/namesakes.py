@@ -13,6 +13,8 @@ NAMESAKES: Namesakes = {
     "raft.program:Node.serve": ("super", "board", "clients", "endpoint", "board.start:node"),
     "raft.program:Node.status": ("wlan",),
     "raft.program:Node.takings": (ASSIGNED,),
+    "raft.program:Node.task": ("job",),
+    "raft.program:Node.utc": ("clock", "view"),
     "raft.client:Client.command": ("connection", "session"),
     "raft.client:Client.query": ("connection", "machine", "store"),
     "raft.custom:Machine.command": ("client", "lock_session"),
