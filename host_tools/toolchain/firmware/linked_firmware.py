@@ -138,6 +138,8 @@ class Public:
     def __contains__(self, name: object) -> bool:
         module, _, own = str(name).partition(":")
         is_seen = module in (*FOR_PROGRAMS, "raft.report.events") and own in self.CLASSES
+        if name == f"{PROGRAM}:Node.*":  # The members that the app names keep theirs in any case.
+            return False
         return name in ROOTS or is_seen or module in self.MODULES and not own.startswith("_")
 
 
