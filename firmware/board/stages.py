@@ -23,6 +23,7 @@ from raft.interpreter import (
 from raft.loader import (
     BEFORE_RUN,
     CLIENT_START_CODE,
+    MAKING_CODE,
     NODE_START_CODE,
     START_CODE,
     before_load,
@@ -83,6 +84,7 @@ async def open_client(board: "Board", node: "Node", has_app: bool) -> None:
 
 def _start_parts(board: "Board", node: "Node") -> list:
     """Start the parts that run before the node is open. Returns those that need it afterwards."""
+    free_code(MAKING_CODE)
     tasks, lives, wifi = board.tasks, board.lives, board.wifi
     hardware, parts = board.config.get("board", {}), []
     node.events = board.events

@@ -20,6 +20,10 @@ from raft.loader import BEFORE_OPEN, PREPARATION_CODE, end_stage, free_code
 from raft.report.events import Events
 from raft.wire.board_requests import FAILURE, LINES, TYPE_AT
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from board.supervision.safe_mode import Lives
+
 
 class Board:
     """What is around a node.
@@ -55,13 +59,8 @@ class Board:
             halt.interrupted(self.tasks, self.events, self._watchdog_ms or self.watchdog)
 
     def _try_to_live(self, folder):
-        lives = self.lives
         try:
-            on_stopped_clock.append(lives.reset_for_clock)
-            cause = lives.facts.get("healed", lives.cause)
-            if cause:
-                self.events("restarted", after=cause, crashes=lives.crashes)
-            if not is_halted(self.config.get("board", {}), self.events):
+            if may_start(self, self.lives):
                 self._run(folder)
         except KeyboardInterrupt:
             raise
@@ -162,17 +161,22 @@ class Board:
         return answer(self.tasks, order)
 
 
-def is_halted(board, events):
-    """Whether somebody holds the button: then the board is in safe mode."""
-    if "button" not in board:
-        return False
+def may_start(board: Board, lives: "Lives") -> bool:
+    """Report the cause of a restart. Returns False if a held button asks for safe mode."""
+    on_stopped_clock.append(lives.reset_for_clock)
+    cause = lives.facts.get("healed", lives.cause)
+    if cause:
+        board.events("restarted", after=cause, crashes=lives.crashes)
+    hardware = board.config.get("board", {})
+    if "button" not in hardware:
+        return True
     from board.supervision import halt
 
-    is_held = asyncio.run(halt.is_held(board["button"]))
+    is_held = asyncio.run(halt.is_held(hardware["button"]))
     if is_held:
-        halt.enter("button", events, board)
+        halt.enter("button", board.events, hardware)
     end_stage(BEFORE_OPEN)
-    return is_held
+    return not is_held
 
 
 def prepared(board, folder, settings, events, tasks):

@@ -15,7 +15,7 @@ Firmware loads code with a plain import inside a function. The tables below say 
 
 A large heap keeps modules. Each table is one string, with a space after each name, because a
 tuple of names would take twice the heap. Only the last part of a name is compared, so the linker
-leaves out the packages.
+leaves out the packages, and the spaces: its tables end with a dot.
 """
 
 import gc
@@ -89,29 +89,32 @@ ON_DEMAND = (
 # The tables for `free_code`. The linker finds them by the end of their names.
 # This code has prepared the board. It goes before the log is opened, which takes the most heap.
 PREPARATION_CODE = (
-    "board.start:is_halted board.start:prepared "
+    "board.start:may_start board.start:prepared "
     "board.start:Board.__init__ board.start:Board.make_output "
+)
+# This code has made the node and its outputs. It goes then too, but by a call that is freed itself.
+MAKING_CODE = (
+    "board.app.guard:Guard.__init__ board.app.guard:Guard.add_proof "
+    "board.app.limited:Limits.__init__ board.app.outputs:Output.__init__ "
+    "board.radio.wifi:Wifi.__init__ board.supervision.tasks:Tasks.__init__ "
+    "board.supervision.watchdog:Watchdog.__init__ "
+    "raft.node:Node.__init__ raft.program:Node.__init__ "
 )
 # This code goes once the node or the client is open.
 START_CODE = (
     "board.stages:_start_parts board.stages:_watch_links board.stages:_connect_parts "
     "board.stages:_wait_for_network board.stages:_recall_failure board.stages:_start_app "
     "board.stages:_end_start "
-    "board.app.guard:Guard.__init__ board.app.guard:Guard.add_proof "
-    "board.app.limited:Limits.__init__ board.app.outputs:Output.__init__ "
     "raft.program:Node.begin raft.settings.declared:Declared.__init__ "
     "board.radio.espnow:EspNow.__init__ board.radio.health:Health.__init__ "
-    "board.radio.link:Link.__init__ board.radio.wifi:Wifi.__init__ "
-    "board.serial.console:Console.__init__ "
-    "board.supervision.tasks:Tasks.__init__ "
-    "board.supervision.watchdog:Watchdog.__init__ "
-    "raft.program:Node.__init__ raft.remote.driver:Driver.__init__ "
+    "board.radio.link:Link.__init__ board.serial.console:Console.__init__ "
+    "raft.remote.driver:Driver.__init__ "
 )
 CLIENT_START_CODE = "board.stages:open_client "
 # A node frees this too. A client board still makes some of these objects later.
 NODE_START_CODE = (
     "board.stages:open_node board.stages:_open_log board.stages:_limit_pauses "
-    "raft.node:Node.__init__ raft.node:Node.open raft.node:Node._use_blobs "
+    "raft.node:Node.open raft.node:Node._use_blobs "
     "raft.consensus.raft:Raft.__init__ raft.consensus.state:Ready.__init__ "
     "raft.fsm.machines:Machines.__init__ raft.fsm.machines:Machines.max_bytes "
     "raft.fsm.sessions:Sessions.__init__ raft.fsm.sessions:Sessions.max_bytes "
@@ -220,7 +223,7 @@ def free_code(table: str) -> None:
 
 def _is_listed(name: str, table: str) -> bool:
     is_firmware = name.startswith("raft.") or name.startswith("board.")
-    return is_firmware and name[name.rfind(".") :] + " " in table
+    return is_firmware and name[name.rfind(".") :] + table[-1] in table
 
 
 def _remove(table: str, remove: "Callable[[str, str], None]") -> None:

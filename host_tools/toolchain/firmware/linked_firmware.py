@@ -217,7 +217,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     # the app imports is resident.
     for table in loader.ON_DEMAND, loader.BEFORE_OPEN, loader.BEFORE_RUN:
         present = [name for name in table.split() if name in sources.keys() - imports.keys()]
-        short = "".join(f".{flat(name).rpartition('.')[2]} " for name in present)
+        short = "".join(f".{flat(name).rpartition('.')[2]}" for name in present) + "."
         sources[START] = sources[START].replace(table, short)
     if not board.is_client:
         sources["raft.server.texts"] = TEXTS.format(texts=refusals)
