@@ -103,6 +103,7 @@ def text(error):
 # MicroPython lets files replace these modules, so each import of one searches all of sys.path, at
 # hundreds of reads of the flash. With a `u` before its name it takes the built-in one at once.
 EXTENSIBLE = "array|binascii|cryptolib|errno|hashlib|io|json|machine|os|select|socket|struct|time"
+OWN_NAMES = ("schedule",)  # A job has one, and the firmware never calls `micropython.schedule`.
 EXPORTS = {("raft", "Node"): f"{PROGRAM}:Node"}
 NATIVE = "raft.wire.native"  # compiled as machine code; no part of what is linked
 NUMBERED = "definition_%d"  # what a function is called where only that matters
@@ -137,9 +138,9 @@ class Public:
 
     def __contains__(self, name: object) -> bool:
         module, _, own = str(name).partition(":")
-        is_seen = module in (*FOR_PROGRAMS, "raft.report.events") and own in self.CLASSES
         if name == f"{PROGRAM}:Node.*":  # The members that the app names keep theirs in any case.
             return False
+        is_seen = module in (*FOR_PROGRAMS, "raft.report.events") and own in self.CLASSES
         return name in ROOTS or is_seen or module in self.MODULES and not own.startswith("_")
 
 
@@ -210,6 +211,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
         [FIRMWARE], heads(features, board), roots, Public(), namesakes, readable, EXPORTS, known,
         seldom=SELDOM, outside=outside, joining=JOINING, at_start=AT_START, freed=FREED,
         on_demand=loader.ON_DEMAND.split(), layout=CORE_LAYOUT, mistakes=MISTAKES,
+        own_names=OWN_NAMES,
     )  # fmt: skip
     refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}
     sources = dict(linked.sources)

@@ -23,6 +23,8 @@ Rules for firmware code:
 - Import firmware modules with `from`, and don't assign to their attributes.
 - Define a flag that the linker is to know in `raft/interpreter.py`. The linker evaluates `and`,
   `or` and `not` on such flags, and drops the branches that can't run.
+- An attribute that only ever gets one constant is replaced by it. So a flag before the only other
+  assignment also drops the branches that test the attribute.
 - A module imported only inside functions stays separate, and the loader can unload it. Its
   functions are never inlined into resident code, and what only such modules call is copied into
   each. That needs a method name that neither another class nor the ROM has.
@@ -70,6 +72,7 @@ from host_tools.toolchain.linker.passes import (
     embed,
     error_codes,
     error_texts,
+    fixed_attributes,
     flatten,
     inline,
     inline_expr,
@@ -149,6 +152,7 @@ def link(
     on_demand: Iterable[str] = (),
     layout: Layout | None = None,
     mistakes: str = "",
+    own_names: Iterable[str] = (),
 ) -> Linked:
     """Link the program whose modules lie in these folders.
 
@@ -157,7 +161,9 @@ def link(
     references.py. told: modules whose errors keep their texts. names: in the firmware's ROM.
     seldom: modules, and methods ("Class.name"), whose calls may take a piece of heap.
     outside: what code that isn't linked uses of it. at_start: see `relocate.relocate`.
-    freed, on_demand: see `program.Program`. mistakes: see error_texts.py. Raises LinkError.
+    freed, on_demand: see `program.Program`. mistakes: see error_texts.py.
+    own_names: attributes in the ROM that the program reads only of its own objects.
+    Raises LinkError.
     """
     outside = outside or Outside()
     program = Program(
@@ -176,6 +182,9 @@ def link(
     namesakes = namesakes or {}
     lost_members.check_namesakes(program, namesakes)
     dead_code.drop(program, roots, namesakes, asked)
+    foreign = rom.difference(own_names) | asked
+    while fixed_attributes.replace(program, foreign | kept_attributes(program, public)):
+        dead_code.drop(program, roots, namesakes, asked)
     flatten.merge(program, roots)
     kept = kept_attributes(program, public) | asked
     private_names.tell_apart(program, kept)

@@ -35,6 +35,11 @@ def read(path: Path, module: str, known: Mapping[str, object]) -> ast.Module:
     return tree
 
 
+def drop_dead_branches(node: ast.AST) -> None:
+    """Remove the branches below that node which its constants rule out."""
+    _Stripper({}).visit(node)
+
+
 def constant(value: Any) -> ast.Constant:
     return ast.Constant(value)
 

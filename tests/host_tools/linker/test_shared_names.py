@@ -9,10 +9,10 @@ from host_tools.toolchain import linker
 CLASSES = """
 class Lamp:
     def __init__(self):
-        self.glow = 1
+        self.glow = len("a")
 class Pump:
     def __init__(self):
-        self.gush = 2
+        self.gush = len("ab")
 lamp, pump = Lamp(), Pump()
 """
 
