@@ -16,6 +16,7 @@ from raft.interpreter import (
     IS_CLIENT,
     MAY_ADD_MACHINE,
     MAY_DECLARE,
+    MAY_PASS_PROOF,
     MAY_USE_CLOCK,
     SMALL_HEAP,
     sleep_ms,
@@ -248,7 +249,7 @@ class Node(Driver):
         output = guard.make_output(
             self, pin, key, safe, active_low, max_on_s, min_off_s, stop_on_overrun
         )
-        if proof is not None:
+        if MAY_PASS_PROOF and proof is not None:
             self.proofs += output.job.guard.add_proof(self, output, proof, proof_s, stands_in)
         return output
 

@@ -107,6 +107,7 @@ class Features:
     timing: those of TIMING that it uses. has_clock: the time of day is loaded at the start.
     rotates, has_proof: it names the arguments `rotate` and `proof`.
     output_options: those of RUN_OPTIONS that its outputs may have.
+    unpacks: it has outputs, and any call with `*` or `**`, which may be one of an alias.
     """
 
     parts: tuple[str, ...] = ()
@@ -123,6 +124,7 @@ class Features:
     rotates: bool = False
     has_proof: bool = False
     output_options: tuple[str, ...] = ()
+    unpacks: bool = False
 
 
 def computes_names(usage: Usage) -> bool:
@@ -202,6 +204,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
             for name in RUN_OPTIONS
             if everything or name in usage.texts | usage.opaque or ("output", "*") in usage.passed
         ),
+        "output" in named and (everything or usage.unpacks),
     )
 
 

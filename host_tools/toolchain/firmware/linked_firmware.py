@@ -200,6 +200,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     known |= {"MAY_READ_SENSORS": "reading" in used.parts}
     known |= {"MAY_KEEP_LOCKS": bool({"exclusive", "lock"} & set(used.parts))}
     known |= {"MAY_PROVE": "proof" in used.output_options}
+    known |= {"MAY_PASS_PROOF": "proof" in used.output_options or used.unpacks}
     known |= {"MAY_REST": "min_off_s" in used.output_options}
     known |= {"MAY_ADD_MACHINE": "machine" in used.attributes}
     known |= {"MAY_USE_ESPNOW": board.uses_espnow, "MAY_JOIN": not board.is_offline}
