@@ -52,9 +52,13 @@ def ports_of(release):
 def boards_of(release, folder):
     """A `Desk` whose boards are on USB and run the release, with its files, log and NVS.
 
-    Its cluster.toml, secrets.toml and app are the release's too. Its raftctl is today's.
+    Its cluster.toml, secrets.toml and app are the release's too. Its raftctl is today's, whose
+    upgrade step for the clock has been taken.
     """
     folder = unpack(release, "boards", folder)
+    text = (file := folder / "cluster.toml").read_text()
+    if "server" not in text:
+        file.write_text(text.replace("[clock]\n", "[clock]\nserver = false\n"))
     with ports_of(release), ExitStack() as stack:
         boards = []
         for number, member in enumerate(cluster.load(folder / "cluster.toml").nodes.values()):

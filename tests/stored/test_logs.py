@@ -256,8 +256,8 @@ def test_the_time_on_is_counted_on(garden):
 
 @opens("takeover 1")
 @pytest.mark.parametrize(("is_kept", "result"), [(True, "cut"), (False, "done")])
-def test_only_a_first_takeover_may_skip_the_end_of_a_run(garden, is_kept, result):
-    garden.edit_app("3000", "10")
+def test_an_earlier_takeover_counts_against_the_step(garden, is_kept, result):
+    garden.edit_app("3000", "30")  # One takeover may cost a third of that, and two cost most.
     if not is_kept:
         garden.power_on()
         assert garden.client.delete("_again/water")
