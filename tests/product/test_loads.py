@@ -95,6 +95,7 @@ def test_a_load_with_another_proof_goes_on_only_if_its_owner_says_so(tmp_path, o
     [
         ("valve.on(); time.sleep_ms(400); valve.off()", 2, 0.4, "done"),
         ("pump.on(); valve.on(); await run.sleep(10)", 12, 10, "done"),
+        ("valve.on(); pump.on(); await run.sleep(10)", 12, 10, "done"),
         ("pump.on(); valve.on(); await run.sleep(1); pump.off(); await run.sleep(9)", 2, 10, "cut"),
         ("pump.on(); await asyncio.sleep(3); pump.off()", 2, 0, "cut"),
         ("valve.on(); await run.sleep(1); pump.on(); await run.sleep(5)", 2, 6, "cut"),

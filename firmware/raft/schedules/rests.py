@@ -17,19 +17,19 @@ POLL_MS = 50
 async def start_together(run: "Run") -> None:
     """Switch on what the run wants, once all of that has rested.
 
-    An output that is on already would get the wait in addition, so then nothing waits.
+    An output that stays on from the last step would get the wait in addition, so then none waits.
     """
     job = run.job
     try:
-        while job.run is run and run.may_wait and _must_wait(job.owned()):
-            await sleep_ms(POLL_MS)
+        wanted = job.owned() if job.run is run and run.may_wait else []
+        if not any([one.is_active and (one in run.earlier or one.owners[1:]) for one in wanted]):
+            for output in [one for one in wanted if one.is_active]:  # for a moment only
+                output.rest()
+                output.owners.append(job)
+            while job.run is run and any([one.owners and one.is_resting() for one in wanted]):
+                await sleep_ms(POLL_MS)
         for output in job.owned() if job.run is run and run.has_locks() else ():
             if not (run.detour or run.replay and run.replay.holds_back(output)):
                 output.switch_on()
     finally:
         run.is_resting = False
-
-
-def _must_wait(outputs: list) -> bool:
-    is_any_on = any([output.is_active for output in outputs])
-    return not is_any_on and any([output.is_resting() for output in outputs])

@@ -82,6 +82,7 @@ class Run:
             self.proofs = job.node.proofs
         if MAY_REST:
             self.is_resting = self.may_wait = False  # see rests.py
+            self.earlier = self._wanted = job.owned()  # in the last step, and in this one
 
     async def perform(self, function) -> None:
         """From STARTING to ENDED. Sets the result, unless its lock is lost."""
@@ -209,6 +210,7 @@ class Run:
         ms = milliseconds(seconds)
         if MAY_REST:
             self.may_wait = seconds >= PLANNED_S
+            self.earlier, self._wanted = self._wanted, self.job.owned()
         if MAY_PROVE and self.proofs and ms:
             self.proofs[0].note_step(self, repeat)
         sleep = ms + sum([1 + output.number for output in self.job.owned()])

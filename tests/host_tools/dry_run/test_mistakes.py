@@ -38,8 +38,6 @@ MISTAKES = {
     ONCE: "switches an output on and returns",
     ONCE.replace("relay.on()", "if node.id == 250: relay.value(1)"): "@node.schedule",
     ONCE.replace("relay.on()", "for one in [relay]: one.on()"): "while True",
-    ONCE.replace("relay.on()", "while True: break\n    relay.on()"): "and returns",
-    ONCE + "    while relay.value(): relay.off()": "and returns",
     JOB
     + "    if node.id == 250: await dose()\nasync def dose(): relay.on()  # here": "and returns",
     daily("if button.value == DOWN: relay.on()  # here", f"{BUTTON}\nDOWN = 0"): "without `()`",
@@ -99,7 +97,7 @@ MISTAKES = {
     daily("uart.read()\ntry: print(2461192 + 0.1)  # here\nexcept OSError: pass", UART): "Julian",
     daily("end = node.utc() + 2.5 * 60  # here"): "keep it an `int`",
     'node.output(25, "a", proof=18)\nnode.output(26, "a", proof=19)  # here': "stands_in=True",
-    daily("pass", "raw = machine.Pin(26, machine.Pin.OUT)  # here"): "behind its guard",
+    daily(RARE + "raw.on()", "raw = machine.Pin(26, machine.Pin.OUT)  # here"): "behind its guard",
     daily("relay.on()  # here\nfor _ in range(3): await run.sleep(300)"): "max_on_s=900 cuts",
     daily("machine.Pin(26).on()  # here"): "behind its guard",
     daily("machine.PWM(machine.Pin(26), duty=500)  # here"): "behind its guard",
@@ -112,6 +110,8 @@ MISTAKES = {
 }
 WARNINGS = {
     TIMED % 40: "raise it above 60",
+    ONCE.replace("relay.on()", "while True: break\n    relay.on()"): "and returns",
+    ONCE + "    while relay.value(): relay.off()": "and returns",
     daily("relay.on()  # here\nawait run.sleep(999)", "cut = asyncio.wait_for"): "max_on_s=900",
     daily("print(node.utc() + 5.5 * 3600)  # here"): "keep it an `int`",
     daily("relay.on()  # here\nawait run.sleep(50 * air.value)", AIR): "max_on_s=900 cuts",
