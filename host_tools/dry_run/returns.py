@@ -67,7 +67,7 @@ class Returns:
         return any(map(_is_endless, self._reached(rest)))
 
     def _is_straight(self, function: Function) -> bool:
-        """Whether it surely ends, and asks neither a loop's condition nor the store if it is due."""
+        """Whether it surely ends, and asks neither a loop nor the store if its work is due."""
         found = dict(self._called(function, set()))
         if not found or any(isinstance(one.body[-1], ast.Raise) for one in found):
             return False
