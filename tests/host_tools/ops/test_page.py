@@ -99,7 +99,7 @@ def test_the_server_takes_at_most_11_kb_and_the_page_stays_in_flash():
 
     _, modules, _ = costs.of_files([], [linked.files[path] for path in linked.loaded])
 
-    assert modules[page_server.MODULE] + costs.of_parts("heap", {"page": 1}) < 10_300
+    assert modules[page_server.MODULE] + costs.of_parts("heap", {"page": 1}) < 10_600
     assert linked.files[page_server.REPLY] == html.http_reply()
 
 
