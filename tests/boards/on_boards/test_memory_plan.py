@@ -174,7 +174,7 @@ def test_an_update_is_rolled_back_if_no_further_one_could_start(house, tmp_path)
 
 
 def test_an_edit_that_leaves_no_heap_for_a_status_has_to_be_forced(house, tmp_path):
-    write(tmp_path, HOARDING % (HEAP - 4800))
+    write(tmp_path, HOARDING % (HEAP - 5500))  # enough for an update, with 800 bytes to spare
     (job,) = house.deploy()
     assert job.has_rolled_back and "or a status" in job.problem
 
