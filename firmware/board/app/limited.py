@@ -7,7 +7,7 @@ The time on outlasts a lost lock. The holder shares it at the key `_on/N/LOCK`, 
 output number N, as the padded list [1, seconds, board]. A schedule's runs keep their own count.
 
 Overruns in a row (raft/locks/hold_format.py) count for the job that has switched the output on.
-A regular on-time ends a row once its run is done, or else once the output has rested for CALM_MS.
+A regular on-time ends a row: that of a run once it is done, and a short one after CALM_MS of rest.
 """
 
 from raft.interpreter import MAY_KEEP_LOCKS, sleep_ms, ticks_diff, ticks_ms
@@ -19,6 +19,7 @@ from raft.values.padded import fields_in, padded
 POLL_MS = 100
 SHARE_MS = 500
 WRITES, MIN_STEP_S, MAX_STEP_S = 16, 2, 60  # It is shared so often within `max_on_s`.
+SHORT = 4  # An on-time is short if so many fit into `max_on_s`.
 CALM_MS = 10000  # A shorter pause may be part of the work that overruns, as after a jog.
 CALM_TIMES = 10  # So many regular on-times end a row however short the pauses are.
 IDLE_MS = 60000  # An app that leaves the output off for so long has ended the count.
@@ -58,13 +59,14 @@ class Limits:
             is_lost = self._carries and taking.left_ms() <= 0 and not taking.has_failed
             self._carried_ms = self._on_ms() if is_lost and not self._output.job.paused_s else 0
         if was_on:
+            is_long = SHORT * ticks_diff(ticks_ms(), self._switched_at) >= self._output.max_on_ms
             self._switched_at, self._is_resting = ticks_ms(), True
             # An on-time is regular unless a lost lock, a pause or an overrun has ended it.
             user = self._user
             if self._output.taking.left_ms() > 0 and user.taking.left_ms() > 0:
                 self._regular = self._output.taking
                 self._times += self._row() == self._own_row
-                if not (MAY_KEEP_LOCKS and self._carries):
+                if is_long or not (MAY_KEEP_LOCKS and self._carries):
                     self._end_row()
 
     def _end_row(self) -> None:
