@@ -2,7 +2,7 @@
 
 ticks_ms() -> int: wraps at 2^30 on a board; only `ticks_diff(later, earlier)` is meaningful.
 sleep_ms(ms): to be awaited. print_exception(e): the whole traceback to stdout.
-free_heap() -> int | None: bytes. aes_cbc(key, iv): has `encrypt` and `decrypt`, both (from, to).
+free_heap() -> int | None: bytes. aes_cbc(key, iv): as `cryptolib.aes` in CBC mode.
 collect_early(), enlarge_heap(loan), forget(name), unload(name), uncancel(task),
 is_cancelled(task), serve(endpoint, handle), sync(file), sync_folder(path): see there.
 HAS_PSRAM: whether there is a heap of megabytes. SMALL_HEAP: if not, all that takes room there, and
@@ -193,7 +193,7 @@ if sys.implementation.name == "micropython":
             pass
 
     def aes_cbc(key, iv):
-        """AES in CBC mode, once in one direction."""
+        """AES in CBC mode, for one direction. Each call continues the chain."""
         from cryptolib import aes
 
         return aes(key, 2, iv)
@@ -318,18 +318,21 @@ else:
                 os.close(folder)
 
     class aes_cbc:
-        """AES in CBC mode, once in one direction."""
+        """AES in CBC mode. Each call continues the chain."""
 
         def __init__(self, key, iv):
             from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
-            self._cipher = Cipher(algorithms.AES(key), modes.CBC(iv))
+            cipher = Cipher(algorithms.AES(key), modes.CBC(iv))
+            self._encrypt, self._decrypt = cipher.encryptor().update, cipher.decryptor().update
 
         def encrypt(self, text, to):
-            to[:] = self._cipher.encryptor().update(bytes(text))
+            to[:] = self._encrypt(text)
 
-        def decrypt(self, text, to):
-            to[:] = self._cipher.decryptor().update(bytes(text))
+        def decrypt(self, text, to=None):
+            if to is None:
+                return self._decrypt(text)
+            to[:] = self._decrypt(text)
 
     IS_CPYTHON = True
     JOINS_DATAGRAMS = False

@@ -2,8 +2,7 @@
 
 Firmware loads code with a plain import inside a function. The tables below say what follows:
 
-- A module that no table lists is *resident*: once it is imported, it stays. Only the cipher leaves
-  a short heap again, because one request for an update loads it even without `secrecy`.
+- A module that no table lists is *resident*: once it is imported, it stays.
 - A module *for the start* is emptied when its stage of the board's start has ended.
 - A module *on demand* leaves `sys.modules` at the node's next tick, or at the next load if the heap
   is short. The garbage collector frees its code when no object or coroutine uses it any more. Such
@@ -168,11 +167,6 @@ def unload_idle() -> None:
             break
     if len(sys.modules) != _checked:
         _remove(ON_DEMAND, forget)
-
-
-def unload_cipher() -> None:
-    """Call this only while no Cipher is in use, or the next import would load a second copy."""
-    _remove("raft.wire.cipher ", forget)
 
 
 def before_load() -> None:

@@ -174,7 +174,7 @@ def _cluster(path: Path, root: Table) -> Cluster:
         cluster.flag("lease"),
         cluster.number("session_s", 1, MAX_S, SESSION_S),
         _dead(root),
-        cluster.flag("secrecy"),
+        cluster.flag("secrecy", True),
         _broadcast(cluster),
         _link(cluster, nodes, clients),
         _channel(cluster),

@@ -213,7 +213,7 @@ class Cluster:
     lease: bool = False
     session_s: int = SESSION_S
     dead: Dead = Dead()
-    secrecy: bool = False
+    secrecy: bool = True
     broadcast: tuple[str, ...] = BROADCAST
     link: str = WIFI
     channel: int = CHANNEL
@@ -296,8 +296,8 @@ class Cluster:
         # What is as usual needs no room on a board.
         if self.lease:
             config["lease"] = True
-        if self.secrecy:
-            config["secrecy"] = True
+        if not self.secrecy:
+            config["secrecy"] = False
         if self.session_s != SESSION_S:
             config["session_s"] = self.session_s
         if self.dead != Dead():
@@ -311,7 +311,7 @@ class Cluster:
             for member in self.nodes.values()
         }
         config = {"cluster": self.name, "nodes": nodes, "credential": credential}
-        return config | ({"secrecy": True} if self.secrecy else {})
+        return config | ({} if self.secrecy else {"secrecy": False})
 
     def link_config(self) -> dict[str, Any]:
         """`link` and `channel`, as keys for the table `board` of raft-node.json."""
@@ -333,7 +333,7 @@ class Cluster:
         """The text of a new file for it. app: its table `[app]`, if it is to have one."""
         how = HOW_ON_BOARDS if self.has_boards else HOW_ON_DESK
         options = "\nlease = true" if self.lease else ""
-        options += "\nsecrecy = true" if self.secrecy else ""
+        options += "" if self.secrecy else "\nsecrecy = false"
         if self.session_s != SESSION_S:
             options += f"\nsession_s = {self.session_s}"
         if self.broadcast != BROADCAST:

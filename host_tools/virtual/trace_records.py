@@ -7,7 +7,7 @@ A record is a list: a letter, when (ms), and then
        on, and none behind them; begins: and none before that it could show
     e  index, term, text, session: what is in an entry; told by whoever appends it as a leader, and
        of old ones by all. session: of the client, the index of the entry that opened it
-    m  from, to, kind, ms, term, index, log term, commit, ctx, [kind and size of each entry], more:
+    m  from, to, kind, ms, term, index, log term, commit, ctx, [the term of each entry], more:
        a message, its fields as in messages.py; ms: how long it is under way; -1: it is lost;
        more: so many others of its kind went the same way since, and aren't told
 """
@@ -21,18 +21,7 @@ from raft.fsm.sessions import HEADER_BYTES as SESSION_BYTES
 from raft.kv import ADD, CAS, DELETE, LOCK, PUT, UNLOCK
 from raft.members import Members
 from raft.storage.ring import Compacted
-from raft.wire.messages import (
-    APPEND,
-    COMMAND,
-    CONFIG,
-    EMPTY_BYTES,
-    ENTRY_HEADER_BYTES,
-    HEADER_BYTES,
-    HIDDEN,
-    PEER_BYTES,
-    RESCUE,
-)
-from raft.wire.seal import SEAL_BYTES
+from raft.wire.messages import COMMAND, CONFIG, EMPTY_BYTES, HEADER_BYTES, HIDDEN
 
 # role, term, vote, leader, commit, last: as `raftctl status` has them. snapshot: the last entry
 # that it stands for. timer: [elapsed, of]: ms of an election timeout, told when it has begun anew;
@@ -48,22 +37,6 @@ MOST_TEXT = 40  # characters of a key or value
 
 WORDS = {PUT: "put", DELETE: "delete", CAS: "cas", ADD: "add", LOCK: "lock", UNLOCK: "unlock"}
 _PAYLOAD = STAMP_BYTES + SESSION_BYTES
-
-
-def letter(now, frame, ms, more=0):
-    """The record of a frame between nodes."""
-    kind = frame[1] & ~HIDDEN
-    term, index, log_term, commit, ctx = unpack_from("<IIIII", frame, HEADER_BYTES)
-    entries = []
-    if kind in (APPEND, RESCUE) and not frame[1] & HIDDEN and len(frame) > EMPTY_BYTES:
-        at = PEER_BYTES
-        while at < len(frame) - SEAL_BYTES:
-            of, size = unpack_from("<IH", frame, at)
-            entries.append(of)
-            at += ENTRY_HEADER_BYTES + size
-    return [
-        "m", now, frame[2], frame[3], kind, ms, term, index, log_term, commit, ctx, entries, more,
-    ]  # fmt: skip
 
 
 def text_of(entry):
@@ -107,7 +80,7 @@ def _shown(data):
 
 
 class Teller:
-    """Tells what changes at `node`: an object with a `core`. now(): ms. tell(record).
+    """Tells what changes at `node`: an object with a `core` and a `codec`. now(): ms. tell(record).
 
     tells_all: what is in entries that it gets, too: their leader may tell nobody.
     """
@@ -127,7 +100,23 @@ class Teller:
         self._append, log.append = log.append, self._appends
         self._truncate, log.truncate = log.truncate, self._truncates
         self._install, log._install = log._install, self._installs
+        self._encode, node.codec.encode = node.codec.encode, self._encodes
+        self._encoded = []
         self.forget()
+
+    def _encodes(self, m):
+        self._encoded = [entry[0] for entry in m.entries]
+        return self._encode(m)
+
+    def letter(self, frame, ms, more=0):
+        """The record of the frame that the node is sending."""
+        kind = frame[1] & ~HIDDEN
+        term, index, log_term, commit, ctx = unpack_from("<IIIII", frame, HEADER_BYTES)
+        entries = self._encoded if len(frame) > EMPTY_BYTES else []  # the frame may hide them
+        return [
+            "m", self._now(), frame[2], frame[3], kind, ms, term, index, log_term, commit, ctx,
+            entries, more,
+        ]  # fmt: skip
 
     def forget(self):
         """Tell everything once more."""

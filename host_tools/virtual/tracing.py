@@ -119,7 +119,6 @@ class _Tap:
         self._records = []
         self._under_way = []  # tasks: a loop keeps none of its own
         self._latest = {}  # (to, kind) -> [when one was told, how many have not been since]
-        self._letter = records.letter
         self._teller = records.Teller(node, self._records.append, self._now)
         self._endpoint = node.endpoint
         self._to_peer = self._endpoint.send
@@ -175,7 +174,7 @@ class _Tap:
         if 0 <= self._diff(now, latest[0]) < pause_ms:
             latest[1] += 1
             return
-        self._records.append(self._letter(self._now(), data, ms, latest[1]))
+        self._records.append(self._teller.letter(data, ms, latest[1]))
         latest[0], latest[1] = now, 0
 
     # The viewer

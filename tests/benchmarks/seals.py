@@ -1,8 +1,8 @@
 """What it costs a cluster that its datagrams are sealed, and that what they carry is hidden.
 
 Three clusters of five, all processes of this machine, get the same writes in turn, at a steady
-rate: one whose datagrams have a CRC in place of the seal, one as it is, and one with secrecy. What
-else goes on here disturbs all alike.
+rate: one whose datagrams have a CRC in place of the seal, one without encryption, and one as it is.
+What else goes on here disturbs all alike.
 """
 
 import statistics

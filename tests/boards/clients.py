@@ -144,7 +144,7 @@ def pull_batteries(site, dice, sleepers):
             world.timeline.at(site.now + dice.draw(100, 20_000), board.power_on)
 
     def watch(data, sender, to):
-        if sender[0] in hosts and data[1] == messages.WRITE and next(is_due):
+        if sender[0] in hosts and data[1] & ~messages.HIDDEN == messages.WRITE and next(is_due):
             world.timeline.at(site.now + dice.draw(1, 40), pull, hosts[sender[0]])
         send(data, sender, to)
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from host_tools.ui.web import page
 from host_tools.ui.web.history import History, Record, text_of
-from host_tools.virtual.trace_records import Teller, letter
+from host_tools.virtual.trace_records import Teller
 from tests.cluster.board import PEERS, US, Board
 from tests.cluster.simulator import World
 
@@ -68,7 +68,7 @@ class Seen:
 
     def _sends(self, sender: tuple[int, int], to: tuple[int, int], data: bytes) -> None:
         if to[1] == PEERS and (sender[0], to[0]) in self._world.cut:
-            self.records.append(letter(self.now(), data, -1))
+            self.records.append(self._tellers[sender[0]][1].letter(data, -1))
         self._send(sender, to, data)
 
     def _decides(self, sender: Any, to: tuple[int, int], data: bytes, drawn: Any) -> Any:
@@ -76,7 +76,7 @@ class Seen:
         if to[1] == PEERS:
             for delay, spoilt in copies or [(0, "lost")]:
                 ms = -1 if spoilt else delay * SLOW // US
-                self.records.append(letter(self.now(), data, ms))
+                self.records.append(self._tellers[sender[0]][1].letter(data, ms))
         return copies
 
 

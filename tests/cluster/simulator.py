@@ -152,6 +152,7 @@ class World:
             nodes["2" if board.id == 1 else "1"]["join"] = False
         return {
             "id": board.id, "cluster": self.NAME, "keys": [SECRET], "nodes": nodes,
+            "secrecy": False,  # The faults and the checks read the frames.
             "election_ms": self.plan.election_ms, "session_s": self.plan.session_s,
         }  # fmt: skip
 

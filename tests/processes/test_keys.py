@@ -5,7 +5,6 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -45,7 +44,7 @@ def restart(made: LocalCluster) -> None:
 def made(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
     """Three nodes that run, with a leader, and hide what they say."""
     folder = tmp_path_factory.mktemp("keys")
-    described = replace(free_cluster(folder / "cluster.toml", NODES), secrecy=True)
+    described = free_cluster(folder / "cluster.toml", NODES)
     write(described)
     with LocalCluster(described) as made:
         made.start_all()

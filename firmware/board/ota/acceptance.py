@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from board.supervision.tasks import Tasks
     from raft.node import Node
 
-# An update needs about 5,000 free bytes to start, including the code of the cipher.
+# An update needs about 5,000 free bytes to start.
 # The end of the trial frees 1,600 of them.
 MIN_FREE_BYTES = 3400
 

@@ -113,7 +113,7 @@ class Connection:
         secret = unhexlify(own["key"])
         credential = Credential(own["key_number"], own["number"], own["role"], secret)
         self.buffer = messages.take_buffer()
-        self._caller = Caller([credential], draw, config.get("secrecy", False), self.buffer)
+        self._caller = Caller([credential], draw, config.get("secrecy", True), self.buffer)
         places = set()
         for node in config["nodes"].values():
             host = node["host"]

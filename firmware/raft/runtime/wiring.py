@@ -92,7 +92,7 @@ class Wiring:
         self._heartbeat_ms = config.get("heartbeat_ms", HEARTBEAT_MS)
         self.dead_ms = config.get("dead", {}).get("after_s", DEAD_S) * 1000
         self._report_ms = config.get("report_ms", REPORT_MS)
-        self.is_secret = config.get("secrecy", False)
+        self.is_secret = config.get("secrecy", True)
         self._message = Message()
         self._is_amid = False  # a step has begun, and not ended
         self._awake = 0  # turns for which it doesn't go to sleep
@@ -137,7 +137,7 @@ class Wiring:
             check_note(self.store, keeper)
         self.seal = Seal(self.id, keys, self.draw, self.is_secret, "trial" in self.about)
         self.codec = Codec(self.id, self.seal.sessions)
-        self.gate = Gate(self.id, keys, self.draw, self.codec.buf)
+        self.gate = Gate(self.id, keys, self.draw, self.codec.buf, self.is_secret)
         self.core = Raft(
             self.id, self._founders, Log(self.store), self.store.term, self.store.vote,
             self.draw, self._heartbeat_ms, config.get("election_ms", ELECTION_MS),

@@ -9,7 +9,7 @@ import sys
 
 from raft.interpreter import SMALL_HEAP, free_heap
 from raft.limits import RESUME_STATUS_BYTES, STATUS_BYTES
-from raft.loader import keep_status_code, unload_cipher, unload_idle
+from raft.loader import keep_status_code, unload_idle
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def _evict_for(node: "Wiring", size: int) -> bool:
     gc.collect()
     if free_heap() >= size:
         return True
-    _evict_channels(node)
+    node.gate.forget_all()
     gc.collect()
     return free_heap() >= size
 
@@ -68,12 +68,3 @@ def _evict_code(node) -> None:
     node.service.watching = None
     keep_status_code(False)
     unload_idle()
-
-
-def _evict_channels(node: "Wiring") -> None:
-    """Forget the clients' channels and keys, and the cipher unless the peers need it."""
-    node.gate.forget_all()
-    for session in node.seal.sessions.values():
-        if session.has_cipher():
-            return
-    unload_cipher()

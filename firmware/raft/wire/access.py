@@ -26,6 +26,7 @@ import struct
 from raft.interpreter import ticks_diff
 from raft.limits import MAX_CHANNELS, MAX_CREDENTIALS
 from raft.wire import messages
+from raft.wire.cipher import BLOCK_BYTES, cipher_of, hide, reveal
 from raft.wire.messages import (
     HEADER_BYTES,
     HIDDEN,
@@ -33,7 +34,6 @@ from raft.wire.messages import (
     MAX_DATAGRAM,
     REPLY_BYTES,
     REQUEST_BYTES,
-    ROOM,
 )
 from raft.wire.seal import REPLY, REQUEST, TAG_BYTES, Mac, Window, nonce
 
@@ -65,15 +65,14 @@ class Credential:
         self.role = role
         self.secret = secret
         self.mac = Mac(secret)
-        self._cipher = None
+        self._ciphers: tuple = ()
 
-    @property
-    def cipher(self):
-        if self._cipher is None:
-            from raft.wire.cipher import Cipher  # some heap, where it is needed
-
-            self._cipher = Cipher(self.mac.derive(b"secrecy"))
-        return self._cipher
+    def ciphers(self) -> tuple:
+        """(for `hide`, for `reveal`). They are made late, so that a forged request costs none."""
+        if not self._ciphers:
+            key = self.mac.derive(b"secrecy")
+            self._ciphers = cipher_of(key), cipher_of(key)
+        return self._ciphers
 
 
 def before_reply(channel):
@@ -136,12 +135,13 @@ class Gate:
     were too many of a credential, or too many by channels that aren't known. limit: of the latter;
     whoever is known is let in however many others there are. most: channels that it remembers.
     has_missed: whether the datagram before the last request, by the same channel, hasn't come.
+    is_secret: whether it encrypts every result; otherwise only that of an encrypted request.
     """
 
     most = MAX_CHANNELS
     _swept_at = _swept_clock = 0  # ticks, and `_clock`, at the last sweep of `forget_idle`
 
-    def __init__(self, node, keys, draw, buf):
+    def __init__(self, node, keys, draw, buf, is_secret: bool = True):
         self.challenge = nonce(draw)
         self.forged = 0
         self.repeated = 0
@@ -151,6 +151,7 @@ class Gate:
         self._node = node
         self._keys = {key.number: key for key in keys}
         self._draw = draw
+        self._is_secret = is_secret
         self._buf = buf
         self._view = memoryview(buf)
         self._credentials = {}  # (key's number, number, role) -> (Credential, Limit)
@@ -197,7 +198,12 @@ class Gate:
             return None
         request = struct.unpack_from("<I", frame, HEADER_BYTES)[0]
         is_hidden = frame[1] != kind
-        guest = (known, channel, is_hidden)
+        payload = frame[REQUEST_BYTES:trailer]
+        if is_hidden:
+            payload = reveal(known.ciphers()[1], payload)
+            if payload is None:
+                return None
+        guest = (known, channel, is_hidden or self._is_secret)
         if is_to_all or not is_known and challenge != self.challenge:
             return UNKNOWN, request, b"", guest
         is_too_often = number != OWNER and not limit.takes(now)
@@ -213,13 +219,6 @@ class Gate:
         through.used = self._clock
         if is_too_often:
             return TOO_OFTEN, request, b"", guest
-        payload = frame[REQUEST_BYTES:trailer]
-        if is_hidden:
-            view = payload if type(payload) is memoryview else memoryview(bytearray(payload))
-            start, end = known.cipher.reveal(view, 0, len(view))
-            if not start:
-                return None
-            payload = view[start:end] if view is payload else bytes(view[start:end])
         return kind, request, payload, guest
 
     def _credential(self, key, number, role, frame, now):
@@ -291,13 +290,14 @@ class Gate:
     def reply(self, guest, request, status, leader, result=b"", pace=0):
         """The answer to a guest into the buffer; returns the frame's bytes. pace: messages.py."""
         known, channel, is_hidden = guest
-        end = REPLY_BYTES + len(result)
-        if end + TAG_BYTES + ROOM > MAX_DATAGRAM:
+        if len(result) > messages.MAX_REPLY:
             raise ValueError("%d bytes don't fit into a datagram" % len(result))
         buf, kind = self._buf, messages.REPLY
-        buf[REPLY_BYTES:end] = result
-        if is_hidden and result:
-            end = known.cipher.hide(buf, self._view, REPLY_BYTES, end)
+        start = REPLY_BYTES + BLOCK_BYTES if is_hidden and result else REPLY_BYTES
+        end = start + len(result)
+        buf[start:end] = result
+        if start != REPLY_BYTES:
+            end = hide(known.ciphers()[0], self._view, REPLY_BYTES, end)
             kind |= HIDDEN
         n = end + TAG_BYTES
         struct.pack_into(

@@ -1,63 +1,57 @@
-"""Hides what a datagram carries from whoever has no key, if `raft-node.json` says so.
+"""Encrypts what a datagram carries, by AES-128 in CBC mode: a stock ESP32 has no CTR mode.
 
-By AES-128 in CBC mode, which is what a stock ESP32 has; the tag goes over what is hidden, and is
-checked before anything of it is looked at. In place of the bytes from `start` on lie then
+The tag covers the ciphertext, and is checked first. In the place of the text lie
 
     offset  size  what
-    0       16    IV: random, for each datagram
-    16      n     these bytes and 1 to 16 more, each telling how many (RFC 5652, section 6.3)
+    0       16    IV
+    16      n     the text and 1 to 16 more bytes, each telling how many (RFC 5652, section 6.3)
 
-Only entries, pieces of snapshots, commands, queries and results are hidden: terms, indexes, who
-speaks and how much are not. Loaded where something is hidden.
+Each side keeps one cipher object for all datagrams of a direction. The sender's chain starts at a
+random IV, and it encrypts a block of zeros in front of each text. That block's ciphertext is the
+datagram's IV: the cipher applied to a value that is never repeated, so nobody can predict it (NIST
+SP 800-38A, appendix C). The receiver decrypts the IV too, and drops that block. So neither loss
+nor order matters.
+
+Terms, indexes, who speaks and how much aren't encrypted, and a heartbeat has nothing else.
 """
 
 import os
 
 from raft.interpreter import aes_cbc
 
-KEY_BYTES = 16
-BLOCK_BYTES = 16
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
+
+    from raft._hints import Buffer
+
+BLOCK_BYTES = 16  # also of the key, and of the IV
+_ZEROS = bytes(BLOCK_BYTES)
 
 
-class Cipher:
-    """key: 32 bytes, of which it takes half."""
-
-    def __init__(self, key):
-        self._key = key[:KEY_BYTES]
-
-    def hide(self, buf, view, start, end):
-        """Hide what lies from `start` to `end` in `buf` (`view` is its memoryview); its new end."""
-        more = BLOCK_BYTES - (end - start) % BLOCK_BYTES
-        text = start + BLOCK_BYTES
-        new_end = end + BLOCK_BYTES + more
-        buf[text : end + BLOCK_BYTES] = view[start:end]  # they may overlap
-        buf[end + BLOCK_BYTES : new_end] = bytes((more,)) * more
-        iv = os.urandom(BLOCK_BYTES)
-        buf[start:text] = iv
-        aes_cbc(self._key, iv).encrypt(view[text:new_end], view[text:new_end])
-        return new_end
-
-    def reveal(self, view, start, end):
-        """Undo that in `view`, but leave the text where it is: (where it begins, its end).
-
-        (0, 0) if that is nothing that was hidden.
-        """
-        text = start + BLOCK_BYTES
-        size = end - text
-        if size <= 0 or size % BLOCK_BYTES:
-            return 0, 0
-        aes_cbc(self._key, bytes(view[start:text])).decrypt(view[text:end], view[text:end])
-        more = view[end - 1]
-        if not 1 <= more <= BLOCK_BYTES:
-            return 0, 0
-        return text, end - more
+def cipher_of(key: bytes) -> "Any":
+    """A cipher for either `hide` or `reveal`. It takes the first half of the key's 32 bytes."""
+    return aes_cbc(key[:BLOCK_BYTES], os.urandom(BLOCK_BYTES))
 
 
-def between(key, direction: bytes) -> Cipher:
-    """For what one node tells another. key: a seal.Key. direction: their ids and incarnations."""
-    return Cipher(key.for_secrecy().derive(direction))
+def hide(cipher: "Any", view: memoryview, start: int, end: int) -> int:
+    """Encrypt in place the text from a block behind `start` up to `end`. Returns its new end."""
+    more = BLOCK_BYTES - (end - start) % BLOCK_BYTES
+    view = view[start : end + more]
+    view[:BLOCK_BYTES] = _ZEROS
+    view[-more:] = bytes((more,)) * more
+    cipher.encrypt(view, view)
+    # The AES of an S3 or C3 fails without DMA memory, and MicroPython ignores that error. The
+    # frame then has no text, and its receiver drops it.
+    return start if view[:BLOCK_BYTES] == _ZEROS else end + more
 
 
-def reveal_frame(session, frame, start: int, end: int) -> tuple:
-    """As `Cipher.reveal`, for a frame from the peer of that seal.Session."""
-    return session.peers_cipher(frame).reveal(frame, start, end)
+def reveal(cipher: "Any", data: "Buffer") -> "Buffer | None":
+    """The text, or None if there is none. A memoryview is decrypted in place."""
+    if len(data) <= BLOCK_BYTES or len(data) % BLOCK_BYTES:
+        return None
+    if type(data) is memoryview:
+        cipher.decrypt(data, data)
+    else:
+        data = cipher.decrypt(data)
+    return data[BLOCK_BYTES : -data[-1]] if 0 < data[-1] <= BLOCK_BYTES else None

@@ -5,6 +5,7 @@ import struct
 from raft.interpreter import draw
 from raft.wire import messages
 from raft.wire.access import ADMIN, OWNER, TRAILER, TRAILER_BYTES, before_reply, credential
+from raft.wire.cipher import BLOCK_BYTES, hide, reveal
 from raft.wire.messages import (
     HEADER_BYTES,
     HIDDEN,
@@ -46,7 +47,7 @@ class Caller:
     requests are written, which `frame` shows.
     """
 
-    def __init__(self, credentials, draw, is_secret=False, buf=None):
+    def __init__(self, credentials, draw, is_secret=True, buf=None):
         self._credentials = credentials
         self._is_secret = is_secret
         self._buf = bytearray(MAX_DATAGRAM) if buf is None else buf
@@ -71,8 +72,7 @@ class Caller:
 
     def request(self, node, kind, number, payload=b""):
         """A frame to `node` into the buffer; returns its bytes."""
-        buf, end = self._buf, REQUEST_BYTES + len(payload)
-        if end + TRAILER_BYTES + ROOM > MAX_DATAGRAM:
+        if len(payload) > MAX_DATAGRAM - REQUEST_BYTES - TRAILER_BYTES - ROOM:
             raise ValueError("%d bytes don't fit into a datagram" % len(payload))
         known = self.knows(node)
         if known.unanswered >= TRIES and len(self._credentials) > 1:
@@ -80,9 +80,11 @@ class Caller:
             known.unanswered = 0
         known.unanswered += 1
         own = self._credentials[known.credential]
-        buf[REQUEST_BYTES:end] = payload
-        if self._is_secret and payload:
-            end = own.cipher.hide(buf, self._view, REQUEST_BYTES, end)
+        buf, start = self._buf, REQUEST_BYTES + BLOCK_BYTES * self._is_secret
+        end = start + len(payload)
+        buf[start:end] = payload
+        if self._is_secret:  # an empty one too: then every node encrypts the reply
+            end = hide(own.ciphers()[0], self._view, REQUEST_BYTES, end)
             kind |= HIDDEN
         n = end + TRAILER_BYTES
         if self._copy == messages.MAX_NUMBER:
@@ -97,7 +99,9 @@ class Caller:
         return n
 
     def read(self, frame):
-        """(node, request, status, leader, result: bytes) of a reply (bytes), or None.
+        """(node, request, status, leader, result: bytes) of a reply, or None.
+
+        A memoryview is decrypted in place.
 
         STALE: the datagram, of this number, had no effect; another copy may have had one. If the
         challenge is news there is a result, and the request has to be made again, now that it is
@@ -119,11 +123,12 @@ class Caller:
         own = self._credentials[i]
         node, request = frame[2], struct.unpack_from("<I", frame, HEADER_BYTES)[0]
         status, leader = frame[HEADER_BYTES + 4], frame[HEADER_BYTES + 5]
-        result = bytes(frame[REPLY_BYTES:end])
+        result = frame[REPLY_BYTES:end]
         if frame[1] & HIDDEN:
-            hidden = bytearray(result)
-            start, end = own.cipher.reveal(memoryview(hidden), 0, len(hidden))
-            result = bytes(hidden[start:end])
+            result = reveal(own.ciphers()[1], result)
+            if result is None:
+                return None
+        result = bytes(result)
         known = self.knows(node)
         known.credential = i
         known.unanswered = 0

@@ -90,6 +90,7 @@ from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 from raft.limits import DATAGRAM_BUFFER_BYTES
 from raft.members import is_valid
 from raft.values.blobs import SHORT_COMMAND, Blobs, size_of
+from raft.wire.cipher import BLOCK_BYTES, hide, reveal
 from raft.wire.seal import SEAL_BYTES, TAG_BYTES, number
 
 MAX_DATAGRAM = 1400  # bytes; lwIP never delivers a fragmented one (over 1,472)
@@ -233,7 +234,7 @@ class Codec:
     def _encode_more(self, m, session):
         """What follows the body; returns where that ends."""
         buf = self.buf
-        n = PEER_BYTES
+        n = PEER_BYTES + BLOCK_BYTES if session.hides else PEER_BYTES
         for term, kind, data in m.entries:
             size = size_of(data)
             pack_into("<IHB", buf, n, term, size, kind)
@@ -249,7 +250,7 @@ class Codec:
             buf[n : n + len(m.data)] = m.data
             n += len(m.data)
         if session.hides:
-            n = session.hides.hide(buf, self.view, PEER_BYTES, n)
+            n = hide(session.hides, self.view, PEER_BYTES, n)
             buf[1] |= HIDDEN
             self.held = None  # for this peer alone
         return n
@@ -291,10 +292,9 @@ class Codec:
         return parse(buf, m, PEER_BYTES, n - SEAL_BYTES)
 
     def _decode_hidden(self, session, buf, m):
-        from raft.wire.cipher import reveal_frame
-
-        start, end = reveal_frame(session, buf, PEER_BYTES, len(buf) - SEAL_BYTES)
-        return start > 0 and parse(buf, m, start, end)
+        text = reveal(session.peers_cipher(buf), buf[PEER_BYTES:-SEAL_BYTES])
+        start = PEER_BYTES + BLOCK_BYTES
+        return text is not None and parse(buf, m, start, start + len(text))
 
 
 def parse(buf, m, start, end):

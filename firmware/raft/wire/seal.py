@@ -32,6 +32,7 @@ from struct import unpack_from
 
 from raft.interpreter import IS_CPYTHON
 from raft.version import STATE_VERSION
+from raft.wire.cipher import cipher_of
 
 KEY_BYTES = 32
 TAG_BYTES = 16
@@ -157,7 +158,7 @@ class Session(Window):
     """What is sealed between this node and one peer.
 
     key: by which this node seals. keys: by which the peer may. own, incarnation: this node's and
-    the peer's. hides: by what it is hidden (secrecy.Cipher), or None.
+    the peer's. hides: the cipher of what this node sends (cipher.py), or None.
     """
 
     _revealed = None  # the number of the key by which `_reveals` was made
@@ -171,11 +172,7 @@ class Session(Window):
         self._mac = key.nodes
         self._before = _PEER + out
         self._back = _PEER + bytes((peer, node)) + incarnation + own  # before what comes
-        self.hides = None
-        if is_secret:
-            from raft.wire.cipher import between  # some heap, where it is needed
-
-            self.hides = between(key, out)
+        self.hides = key.cipher(out) if is_secret else None
         self._keys = keys
 
     def close(self, buf, view, n):
@@ -211,16 +208,11 @@ class Session(Window):
         """Whether the number of what can't be opened is one that isn't new."""
         return not self.is_new(number(frame, n - SEAL_BYTES))
 
-    def has_cipher(self) -> bool:
-        return self.hides is not None or self._revealed is not None
-
     def peers_cipher(self, frame):
         """By which the peer has hidden that frame. It may do so although this node doesn't."""
         number = frame[4] | frame[5] << 8
         if number != self._revealed:
-            from raft.wire.cipher import between
-
-            self._reveals = between(_key(self._keys, number), self._back[len(_PEER) :])
+            self._reveals = _key(self._keys, number).cipher(self._back[len(_PEER) :])
             self._revealed = number
         return self._reveals
 
@@ -246,9 +238,9 @@ class Key:
         """What is made of it for clients (Mac)."""
         return Mac(self._derived(b"clients "))
 
-    def for_secrecy(self):
-        """What is made of it to hide what nodes tell each other (Mac)."""
-        return Mac(self._derived(b"secrecy "))
+    def cipher(self, direction: bytes):
+        """For what one node tells another. direction: their ids and incarnations."""
+        return cipher_of(Mac(self._derived(b"secrecy ")).derive(direction))
 
     def close_hello(self, buf, view, n):
         """Seal the hello in the first n bytes of `buf`; returns the frame's bytes."""

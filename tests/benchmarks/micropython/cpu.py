@@ -15,6 +15,7 @@ import time
 from raft.consensus.state import ENTRY_ROOM, LEADER
 from raft.node import Node
 from raft.wire import messages
+from raft.wire.cipher import BLOCK_BYTES, hide, reveal
 from raft.wire.messages import EMPTY_BYTES, ENTRIES_BYTES, MAX_DATAGRAM, PEER_BYTES, Message
 from raft.wire.seal import SEAL_BYTES
 from tests.support.keys import SECRET
@@ -178,7 +179,7 @@ class Sealing:
     def seal(self):
         n = self.size - SEAL_BYTES
         if self.sender.hides:
-            n = self.sender.hides.hide(self.buf, self.view, PEER_BYTES, n)
+            n = hide(self.sender.hides, self.view, PEER_BYTES, n + BLOCK_BYTES)
         return self.sender.close(self.buf, self.view, n)
 
 
@@ -191,7 +192,7 @@ class Opening(Sealing):
         if not self.receiver.open(frame, n):
             raise AssertionError("it can't be opened")
         if self.sender.hides:
-            self.receiver.peers_cipher(frame).reveal(frame, PEER_BYTES, n - SEAL_BYTES)
+            reveal(self.receiver.peers_cipher(frame), frame[PEER_BYTES:-SEAL_BYTES])
 
 
 FIGURES = (

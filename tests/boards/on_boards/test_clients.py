@@ -71,7 +71,7 @@ def test_a_sleeper_writes_in_one_round_trip_and_a_reset_never_reuses_its_session
 
         def reset_behind_the_write(data, sender, to):
             send(data, sender, to)
-            if sender[0] == board.host and data[1] == messages.WRITE:
+            if sender[0] == board.host and data[1] & ~messages.HIDDEN == messages.WRITE:
                 world.send = send
                 world.timeline.at(site.now + 1, board.power_off)
                 world.timeline.at(site.now + 500, board.power_on, boot.BROWN_OUT)  # keeps the RTC

@@ -10,7 +10,6 @@ from raft.server import memory
 from raft.server.request import Request
 from raft.server.service import SHORTAGE_MS
 from raft.wire.messages import BUSY, MEMBERS, OK
-from raft.wire.seal import Session
 from tests.support.flash import RamFlash
 from tests.support.solo import SECTORS, Solo
 
@@ -30,21 +29,6 @@ def test_channels_are_evicted_before_the_history_of_watches(node, monkeypatch, s
     node.make_room(size)
 
     assert not node.gate.channels and (node.changes is not None) == keeps_history
-
-
-@pytest.mark.slow_variants
-@pytest.mark.parametrize("use", [None, "sends", "receives"])
-def test_the_cipher_stays_while_a_session_uses_it(node, monkeypatch, use):
-    unloaded, key = [], node.seal.keys[0]
-    session = node.seal.sessions[2] = Session(key, [key], 1, bytes(8), 2, bytes(8), use == "sends")
-    if use == "receives":
-        session.peers_cipher(bytes(4) + key.number.to_bytes(2, "little"))
-    monkeypatch.setattr(memory, "free_heap", lambda: 0)
-    monkeypatch.setattr(memory, "unload_cipher", lambda: unloaded.append(True))
-
-    node.make_room(1)
-
-    assert bool(unloaded) == (use is None)
 
 
 @pytest.mark.slow

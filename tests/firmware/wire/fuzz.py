@@ -31,6 +31,7 @@ from raft.wire.messages import (
     DOUBT_REJECT,
     HEADER_BYTES,
     HELLO,
+    HIDDEN,
     MAX_DATAGRAM,
     MAX_NUMBER,
     MAX_PIECE,
@@ -418,7 +419,7 @@ def run(count: int, seed: int, role: str, host: str) -> "tuple[dict[str, int], i
         victim.said.clear()
         victim.node.gate.limit = Limit(STRANGERS_PER_S, victim.node.now)  # looks into all of them
         victim.let_hear()
-        if not all([data[1] in (HELLO, REPLY) for data in victim.said]):
+        if not all([data[1] & ~HIDDEN in (HELLO, REPLY) for data in victim.said]):
             raise AssertionError("answered, after %d, what nobody may say" % sent)
         after = victim.state()
         if after != before:

@@ -117,7 +117,7 @@ def test_each_bit_that_is_flipped_is_noticed() -> None:
     for i in range(8 * len(frame)):
         flipped = bytearray(frame)
         flipped[i // 8] ^= 1 << i % 8
-        assert at.hear(bytes(flipped)) is None, i
+        assert at.hear(bytes(flipped), 2 * i) is None, i  # slower than STRANGERS_PER_S
     for n in range(len(frame)):
         assert at.hear(frame[:n]) is None
     assert at.hear(frame + b"\0") is None

@@ -98,7 +98,7 @@ def test_a_hello_has_the_bytes_that_are_documented() -> None:
 
 def test_a_request_has_the_bytes_that_are_documented() -> None:
     number, role, challenge = 0x1234, WRITE, b"\x33" * 8
-    client = Caller([credential(KEY, number, role)], lambda low, high: 0x01020304)
+    client = Caller([credential(KEY, number, role)], lambda low, high: 0x01020304, False)
     client.knows(1).challenge = challenge
 
     frame = bytes(client.frame(client.request(1, READ_KIND, 7, b"query")))

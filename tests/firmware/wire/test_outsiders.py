@@ -59,7 +59,8 @@ class Guest:
         victim.ports[port].inbox.append((frame, victim.peers[2].address))
         victim.node.gate._credentials.clear()  # so that it may ask as often as it likes
         victim.let_hear()
-        return [caller.read(data) for data in victim.said if data[1] == messages.REPLY]
+        replies = [data for data in victim.said if data[1] & ~messages.HIDDEN == messages.REPLY]
+        return [caller.read(data) for data in replies]
 
 
 def payload_of(dice: Dice) -> bytes:

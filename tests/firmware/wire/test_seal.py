@@ -1,8 +1,8 @@
 """Sessions between nodes: each datagram counts once, for one receiver, as both are now."""
 
 from raft.interpreter import draw
-from raft.wire import cipher as secrecy
 from raft.wire import messages
+from raft.wire.cipher import cipher_of, hide, reveal
 from raft.wire.messages import Codec, Message
 from raft.wire.seal import (
     KEY_BYTES,
@@ -264,40 +264,65 @@ def test_incarnations_are_never_zero_and_never_the_same() -> None:
 # Secrecy
 
 
-def test_a_cipher_reveals_what_it_has_hidden_of_any_length() -> None:
-    cipher = secrecy.Cipher(b"k" * KEY_BYTES)
-    for n in range(70):
-        text = bytes(range(n))
-        buf = bytearray(b"before" + text + bytes(messages.ROOM))
-        end = cipher.hide(buf, memoryview(buf), 6, 6 + n)
-
-        assert buf[:6] == b"before"
-        assert 6 + n + 17 <= end <= 6 + n + messages.ROOM
-        assert n < 4 or text not in bytes(buf)
-        start, stop = cipher.reveal(memoryview(buf), 6, end)
-        assert bytes(buf[start:stop]) == text
+def hidden(cipher, text):
+    buf = bytearray(b"before" + b"left in a buffer" + text + bytes(16))
+    end = hide(cipher, memoryview(buf), 6, 22 + len(text))
+    assert buf[:6] == b"before"
+    return bytes(buf[6:end])
 
 
-def test_the_same_is_hidden_in_another_way_each_time() -> None:
-    cipher = secrecy.Cipher(b"k" * KEY_BYTES)
-    seen = set()
-    for _ in range(20):
-        buf = bytearray(64)
-        seen.add(bytes(buf[: cipher.hide(buf, memoryview(buf), 0, 16)]))
-    assert len(seen) == 20
+def test_a_cipher_reveals_texts_of_any_length_whichever_are_lost_or_late() -> None:
+    sender, receiver = cipher_of(b"k" * KEY_BYTES), cipher_of(b"k" * KEY_BYTES)
+    texts = [bytes(range(n)) for n in range(70)]
+    sent = [(text, hidden(sender, text)) for text in texts]
+
+    for text, data in sent[::3] + list(reversed(sent)):
+        assert 17 <= len(data) - len(text) <= messages.ROOM
+        assert len(text) < 4 or text not in data
+        assert reveal(receiver, data) == text
+        assert bytes(reveal(receiver, memoryview(bytearray(data)))) == text
+
+
+def test_no_block_is_repeated_for_one_text_also_by_another_holder_of_the_key() -> None:
+    blocks = set()
+    for _ in range(4):
+        cipher = cipher_of(b"k" * KEY_BYTES)
+        for _ in range(5):
+            data = hidden(cipher, bytes(16))
+            blocks.update([data[:16], data[16:32], data[32:]])
+    assert len(blocks) == 60
 
 
 def test_what_was_not_hidden_is_not_revealed() -> None:
-    cipher = secrecy.Cipher(b"k" * KEY_BYTES)
+    sender, receiver = cipher_of(b"k" * KEY_BYTES), cipher_of(b"k" * KEY_BYTES)
     for n in range(48):
         if n != 32:
-            assert cipher.reveal(memoryview(bytearray(n)), 0, n) == (0, 0)
-    for last in (0, 17, 255):
-        buf = bytearray(15) + bytes((last,)) + bytes(32)
-        view = memoryview(buf)
-        cipher.hide(buf, view, 0, 16)
-        # with the first block for an IV and the second one alone, what was the text ends it
-        assert cipher.reveal(view, 0, 32) == (0, 0)
+            assert reveal(receiver, bytes(n)) is None
+    for last in (0, 17, 255):  # Without the last block, the text's last byte is the padding.
+        assert reveal(receiver, hidden(sender, bytes(15) + bytes((last,)))[:32]) is None
+
+
+class FailedAes:
+    """The chip's AES without DMA memory. It may have filled its output with zeros."""
+
+    def __init__(self, wipes):
+        self._wipes = wipes
+
+    def encrypt(self, text, to):
+        if self._wipes:
+            to[:] = bytes(len(to))
+
+
+def test_a_frame_that_the_chip_has_failed_to_encrypt_is_empty_and_is_dropped() -> None:
+    for wipes in (False, True):
+        one, two = Side(1, [OLD], True), Side(2, [OLD])
+        one.meet(two, OLD)
+        two.meet(one, OLD)
+        one.seal.sessions[2].hides = FailedAes(wipes)
+
+        frame = one.say(two, entries=[(3, messages.COMMAND, b"secret command")])
+
+        assert len(frame) == messages.EMPTY_BYTES and not two.hears(frame)
 
 
 def test_one_node_may_hide_what_it_says_although_the_other_does_not() -> None:

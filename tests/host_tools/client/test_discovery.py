@@ -28,7 +28,7 @@ class Wire(socket.socket):
 
     def sendto(self, data: memoryview, address: tuple[str, int]) -> int:  # type: ignore[override]
         kind, question, _, _ = sealing.gate(9, NAME).hear(bytes(data))
-        assert (kind, data[1], data[3]) == (0, messages.STATUS, access.EVERYBODY)
+        assert (kind, data[1] & ~messages.HIDDEN, data[3]) == (0, messages.STATUS, access.EVERYBODY)
         self.sent.append((question, address[1]))
         self.hosts.append(address[0])
         return len(data)

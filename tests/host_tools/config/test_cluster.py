@@ -71,7 +71,7 @@ def test_what_is_written_is_read_again(tmp_path: Path) -> None:
     ]
     changing = Cluster(
         tmp_path / "e.toml", "x", {m.id: m for m in members}, lease=True, session_s=60,
-        dead=Dead(30, True, 2), secrecy=True, broadcast=("192.168.7.255", "10.8.0.255"),
+        dead=Dead(30, True, 2), secrecy=False, broadcast=("192.168.7.255", "10.8.0.255"),
     )  # fmt: skip
     for cluster in (desk, free, slow, boards, changing):
         cluster.path.write_text(cluster.to_toml())
@@ -107,10 +107,10 @@ def test_a_nodes_configuration_tells_of_members_what_is_not_as_usual(tmp_path: P
     dead = Dead(30, True, 1)
     usual = cluster.config(1, KEYS)
 
-    other = replace(cluster, nodes=nodes, lease=True, session_s=60, dead=dead, secrecy=True)
+    other = replace(cluster, nodes=nodes, lease=True, session_s=60, dead=dead, secrecy=False)
     config = other.config(1, KEYS)
 
-    assert (config["lease"], config["session_s"], config["secrecy"]) == (True, 60, True)
+    assert (config["lease"], config["session_s"], config["secrecy"]) == (True, 60, False)
     assert config["dead"] == {"after_s": 30, "remove": True, "least": 1}
     for node, told in (("1", {"priority": 9}), ("2", {"voter": False}), ("3", {"join": True})):
         assert config["nodes"][node] == usual["nodes"][node] | told

@@ -17,10 +17,13 @@ class aes:
         to[:] = self._run(True, text)
         self._iv = bytes(to[-BLOCK_BYTES:])
 
-    def decrypt(self, text, to):
+    def decrypt(self, text, to=None):
         iv = bytes(text[-BLOCK_BYTES:])
-        to[:] = self._run(False, text)
+        result = self._run(False, text)
         self._iv = iv
+        if to is None:
+            return result
+        to[:] = result
 
     def _run(self, encrypts, text):
         return bytes.fromhex(aes_cbc(encrypts, self._key, self._iv.hex(), bytes(text).hex()))
