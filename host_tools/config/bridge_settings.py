@@ -11,7 +11,7 @@ from typing import Any
 from host_tools.config import cluster, tomlfile
 from host_tools.config.cluster import ClusterFileError
 from host_tools.config.tomlfile import Table
-from host_tools.raftlib import control, kv, ledger
+from host_tools.raftlib import control, kv, ledger, udp
 
 SWITCH, NUMBER, SELECT, TEXT, SENSOR = "switch", "number", "select", "text", "sensor"
 BINARY_SENSOR, BUTTON = "binary_sensor", "button"
@@ -100,7 +100,13 @@ def _mqtt(root: Table, cluster_name: str) -> Mqtt:
             table.fail(key, "doesn't belong in this file: move it to [mqtt] in secrets.toml")
     table.known("host", "port", "tls", "ca_file", "id", "discovery_prefix", "status_s", "lock_s")
     ca_file = _optional(table, "ca_file")
-    tls = table.flag("tls", bool(ca_file))
+    host, tls = _host(table), table.flag("tls", bool(ca_file))
+    if not (tls or "tls" in table.values or udp.loopback_of(host)):
+        table.fail(
+            "tls",
+            "is missing: write `tls = true`, or `tls = false` to send the broker your values and "
+            "its password unencrypted",
+        )
     if ca_file and not tls:
         table.fail("ca_file", "has no effect with `tls = false`: remove one of them")
     prefix = _optional(table, "discovery_prefix") or "homeassistant"
@@ -109,7 +115,7 @@ def _mqtt(root: Table, cluster_name: str) -> Mqtt:
             "discovery_prefix", f'is {prefix!r}, and must be a topic such as "homeassistant"'
         )
     return Mqtt(
-        _host(table),
+        host,
         table.number("port", 1, 65535, TLS_PORT if tls else PORT),
         tls,
         table.path.parent / ca_file if ca_file else None,

@@ -15,7 +15,7 @@ from host_tools.config.secrets_file import Login, SecretsError
 from host_tools.ops.deploy import plan
 from tests.boards import deployed
 
-MQTT = '[mqtt]\nhost = "broker"\n'
+MQTT = '[mqtt]\nhost = "localhost"\n'
 ENTITY = '[[entity]]\nkey = "k"\n'
 SWITCH = ENTITY + 'type = "switch"\n'
 NUMBER = ENTITY + 'type = "number"\n'
@@ -40,7 +40,7 @@ def test_defaults(file):
     found = bridge_settings.load(append(file, MQTT + 'ca_file = "ca.pem"\n' + SWITCH))
 
     ca_file = file.with_name("ca.pem")
-    assert found.mqtt == Mqtt("broker", 8883, True, ca_file, "home", "homeassistant", 60, 60)
+    assert found.mqtt == Mqtt("localhost", 8883, True, ca_file, "home", "homeassistant", 60, 60)
     assert found.entities == (Entity("k", "switch", "k"),)
 
 
@@ -55,6 +55,8 @@ def test_the_example_of_the_manual_is_valid(file):
     ("text", "advice"),
     [
         ("[mqtt]", "host is missing"),
+        ('[mqtt]\nhost = "broker"', "tls is missing: write `tls = true`, or `tls = false` to send"),
+        ('[mqtt]\nhost = "192.168.1.5"\nport = 1883', "tls is missing"),
         ('[mqtt]\nhost = "mqtt://raft:hunter22@broker"', "a name or an address alone"),
         ('[mqtt]\nhost = "broker:1883"', "use `port`"),
         ('[mqtt]\nhost = "a..b"', "a name or an address alone"),
