@@ -38,7 +38,7 @@ from host_tools.virtual.hardware.clocks import Calendar  # noqa: E402
 from host_tools.virtual.hardware.os_module import Uname  # noqa: E402
 from host_tools.virtual.hardware.radio import LEFT  # noqa: E402
 from host_tools.virtual.process import CAUSE  # noqa: E402
-from tests.boards.micropython import romfs, sockets  # noqa: E402
+from tests.boards.micropython import romfs, small_aes, sockets  # noqa: E402
 from tests.boards.micropython.chip import REASON, WIFI, chip, start_anew  # noqa: E402
 from tests.boards.micropython.memory import Memory  # noqa: E402
 from tests.boards.micropython.module import Module  # noqa: E402
@@ -98,6 +98,7 @@ def load_stand_ins():
         if name.endswith(".py"):
             path = "host_tools.virtual.stubs." + name[:-3]
             sys.modules[name[:-3]] = __import__(path, None, None, ("",))
+    sys.modules["cryptolib"] = sys.modules["ucryptolib"] = small_aes
 
 
 def mount():
