@@ -58,6 +58,7 @@ NEWS = {
 TROUBLES = {
     "overfull": "the cluster's {used} bytes of data exceed its capacity of {room}",
     "flash_fault": "it skips {left_out} of {of} flash sectors, which have failed",
+    "no_checkpoint": "it can't write to NVS, which the app may have filled: {error}",
     "stuck": "it gives up leading: {cause}",
     "damage": "its log is unreadable after entry {sound}",
     "log_created": "it has created an empty log in {path}",

@@ -9,6 +9,7 @@ from tests.product.sites import site_of
 
 NOTE_AT = 12
 PAUSE_S = 32  # until the next checkpoint, at the latest
+NOT_ENOUGH_SPACE = -0x1105  # of NVS
 
 
 def noted(board):
@@ -142,3 +143,27 @@ def test_a_board_whose_log_is_wiped_or_an_older_copy_is_healed_once():
             site.until(lambda: board.node)
 
             assert not board.node.core.doubt
+
+
+@pytest.mark.slow
+def test_a_checkpoint_that_fails_backs_off_is_reported_once_and_resumes(monkeypatch):
+    with site_of() as site:
+        site.join(1, 2, 3)
+        site.put("mode", "first")
+        site.simulation.run(2)
+        board, attempts = follower_of(site), []
+
+        def full(*arguments):
+            attempts.append(arguments)
+            raise OSError(NOT_ENOUGH_SPACE)
+
+        with monkeypatch.context() as patch:
+            patch.setattr(board.circuit.chip, "nvs_put", full)
+            for number in range(24):
+                site.client.transfer(number % 3 + 1)  # Each vote would be noted.
+                site.simulation.run(10)
+        site.simulation.run(240)
+
+        assert len(attempts) == 3  # at once, after one minute, and after two more
+        assert len([line for line in site.lines if " no_checkpoint " in line]) == 1
+        assert noted(board)[0] == board.node.core.term
