@@ -56,7 +56,7 @@ class Node(Driver):
         output off: it must join the lock's job, and watch its time, as board/app/guard.py does.
 
     Under main.py those are the board's partition and the board itself (board/start.py). Otherwise
-    they are the folder `raft-log-ID` and api/standalone.py, which refuses outputs.
+    they are api/default_folder.py's folder and api/standalone.py, which refuses outputs.
 
     settings, nodes: the keys `app` and `nodes` of the configuration (dicts). timeout_ms: how long
     the cluster is asked at most, each time. runner: of its tasks (api/runner.py), from `begin` on.

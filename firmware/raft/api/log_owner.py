@@ -7,6 +7,7 @@ from raft.interpreter import sync, sync_folder
 from raft.refusals import StoreError
 from raft.storage.damage import record_damage
 from raft.storage.files import COUNT, OWNER_FILE, FileDevice
+from raft.storage.folder import create_private
 from raft.storage.store import Store
 
 
@@ -63,8 +64,11 @@ class Owner:
     def save(self, identity: int) -> None:
         path = "%s/%s" % (self._folder, OWNER_FILE)
         fields = dict(self._fields, ring=identity, sectors=self._sectors)
+        data = json.dumps(fields).encode()
+        create_private(path + ".new")
         with open(path + ".new", "wb") as file:
-            file.write(json.dumps(fields).encode())
+            if file.write(data) != len(data):
+                raise OSError("%s can't be written: is its disk full?" % path)
             sync(file)
         getattr(os, "replace", os.rename)(path + ".new", path)  # Windows' rename won't overwrite
         sync_folder(self._folder)

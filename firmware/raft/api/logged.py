@@ -1,7 +1,13 @@
-"""Sends a node's events and its tasks' tracebacks to a `logging.Logger` (manual/library.md)."""
+"""Sends a node's events and its tasks' tracebacks to a logger, or to stdout (manual/library.md)."""
 
+import os
+import sys
+
+from raft.api.output import Output, traceback_of
 from raft.api.runner import Runner
+from raft.interpreter import IS_CPYTHON
 from raft.report.events import Events
+from raft.storage.folder import HAS_PAGE_CACHE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -25,6 +31,50 @@ class LoggedEvents(Events):
         name = line.split()[3]
         level = ERROR if name in ERRORS else WARNING if name in WARNINGS else INFO
         self.logger.log(DEBUG if name == "stat" else level, "%s", line)
+
+
+class Printer:
+    """The logger of a node that was given none. A reader that has stopped can't stall it.
+
+    events: count the lines that are dropped. level: of the lowest that is printed.
+    """
+
+    events: Events
+    stdout: "Output | None" = None  # for all nodes of the process
+
+    def __init__(self, level: int) -> None:
+        self._level = level
+
+    def log(self, level: int, form: str, text: str) -> None:
+        if level >= self._level:
+            self._print(text + "\n")
+
+    def exception(self, form: str, text: str, exc_info: BaseException) -> None:
+        self._print(traceback_of(exc_info))
+
+    def _print(self, text: str) -> None:
+        stream = sys.stdout
+        if IS_CPYTHON:  # The encoding may lack a letter of a path or a name.
+            encoding = getattr(stream, "encoding", None) or "utf-8"
+            text = text.encode(encoding, "backslashreplace").decode(encoding)
+        if HAS_PAGE_CACHE and stream and stream is getattr(sys, "__stdout__", stream):
+            data = text.replace("\n", os.linesep).encode(encoding) if IS_CPYTHON else text.encode()
+            Printer.stdout = Printer.stdout or Output(stream)
+            Printer.stdout.put(data, self._on_lost)
+            return
+        try:  # It is a board's console, or a stream that the app has put there.
+            print(text, end="")
+        except OSError:
+            self._on_lost(text.count("\n"))
+
+    def _on_lost(self, lines: int) -> None:
+        self.events.lost += lines
+
+
+def printed_events(node_id: int, level: int) -> Events:
+    printer = Printer(level)
+    printer.events = LoggedEvents(node_id, printer)  # type: ignore[arg-type]
+    return printer.events
 
 
 class LoggedRunner(Runner):

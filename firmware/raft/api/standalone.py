@@ -8,16 +8,20 @@ import os
 import sys
 
 from raft.api.addresses import config_of
+from raft.api.default_folder import default_folder
 from raft.api.log_owner import Owner
-from raft.api.logged import LoggedEvents, runner_for, warn
+from raft.api.logged import DEBUG, INFO, LoggedEvents, Printer, printed_events, runner_for, warn
+from raft.api.output import LAST_WAIT_MS
 from raft.api.signals import SIGINT, defer_signals
 from raft.config import ConfigError, load
 from raft.interpreter import IS_CPYTHON, sleep_ms
+from raft.refusals import StoreError
 from raft.report.events import Events
 from raft.requests import STOPPED
 from raft.storage.compaction import sectors_needed
-from raft.storage.files import LOCAL_FLASH, OWNER_FILE, FileDevice
-from raft.storage.folder import FolderLock, is_on_boards_fat, make_folder
+from raft.storage.files import FileDevice
+from raft.storage.folder import HAS_PAGE_CACHE, FolderLock, make_folder, refuse_boards_fat
+from raft.storage.last_write import CHECK_MS, write_again
 from raft.storage.note_file import NoteFile
 from raft.wakeup import wake_all
 from raft.wire.udp import ANY, Endpoint, loopback_of
@@ -33,6 +37,7 @@ POLL_MS = 50
 EXIT_STATUS = 70  # of a process whose job has outlived its lock
 
 _shared: dict = {}  # by id: the nodes that `from_config` has made
+_config_folders: dict = {}  # by id: where it has read their configuration
 
 
 def from_config(node_class):
@@ -41,6 +46,7 @@ def from_config(node_class):
     node = _shared.get(config["id"])
     if not isinstance(node, node_class) or node.is_stopped() or node.cluster != config["cluster"]:
         node = _shared[config["id"]] = node_class(config)
+        _config_folders[node.id] = os.getcwd()
     return node
 
 
@@ -51,16 +57,8 @@ def from_addresses(node_class, node_id: int, addresses: dict, key: str, device, 
         raise ConfigError('logger=%.40r: give one like logging.getLogger("raft")' % (logger,))
     node = node_class(config_of(node_id, addresses, key, options))
     node.log_device = device
-    if logger:
-        node.events = LoggedEvents(node_id, logger)
-    else:
-        node.events = Events(node_id, _print_unless_routine)
+    node.events = LoggedEvents(node_id, logger) if logger else printed_events(node_id, INFO)
     return node
-
-
-def _print_unless_routine(line: str) -> None:
-    if line.split()[3] != "stat":
-        print(line)
 
 
 def make_output(*arguments) -> None:
@@ -106,6 +104,8 @@ def host(node, serve):
     was_served, node.is_served = node.is_served, True
     if was_served:
         return _until_stopped(node)
+    if type(node.events) is Events and node.events.write is print:
+        node.events = printed_events(node.id, DEBUG)
     log = _Log(node)
     node.open_on_read(log.open_once)
     return _serve(node, serve, log)
@@ -136,16 +136,34 @@ class _Log:
         _check(node)
         if path := _folder(node):
             make_folder(path)
+            refuse_boards_fat(path)
             self._lock = FolderLock(path)
-            self._files, self._notes = FileDevice(path, _sectors(node)), NoteFile(path)
+            self._files = FileDevice(path, _sectors(node))
+            self._notes = NoteFile(path, lambda text: warn(node, text))
             _open_files(node, self._files, self._notes)
         else:
             node.open(node.log_device)
 
+    async def watch(self) -> None:
+        """Stop a node that has lost its files, even if it has nothing to write."""
+        while True:
+            await sleep_ms(CHECK_MS)
+            _drain(0)
+            if HAS_PAGE_CACHE and self._files and self._notes and not self._node.is_stopped():
+                self._notes.close_file()
+                try:
+                    self._files.check_files()
+                except StoreError as e:
+                    self._node._begin_step()  # which never ends, so nothing more is acknowledged
+                    self._node.failed("log", e)
+
     def close(self) -> None:
         if self._files and self._notes:
             self._files.close()
-            self._notes.close()
+            if self._node._failure:  # The folder may be another by now, or half deleted.
+                self._notes.close_file()
+            else:
+                self._notes.close()
         if self._lock:
             self._lock.unlock_folder()
 
@@ -158,6 +176,7 @@ async def _serve(node, serve, log: _Log) -> None:
         node.about["library"] = True
         node.begin(runner)
         runner.start("hints", _print_hints, node, log.founders)
+        runner.start("log", log.watch)
         await serve()
     except Exception as e:
         if not node.is_stopped():  # a caller that never awaits this task must still see it
@@ -173,7 +192,14 @@ async def _serve(node, serve, log: _Log) -> None:
             if node.service:
                 wake_all(node.service.sleepers)
             log.close()
+            if not IS_CPYTHON:  # CPython does it at its exit.
+                _drain(LAST_WAIT_MS)
         await _end_jobs(node)
+
+
+def _drain(wait_ms: int) -> None:
+    if Printer.stdout:
+        Printer.stdout.drain(wait_ms)
 
 
 def _refuse_calls(*arguments) -> None:
@@ -186,7 +212,8 @@ async def _end_jobs(node) -> None:
         if not all([taking.left_ms() for taking in inside]):
             warn(node, "A job outlives its lock, so the program ends: let CancelledError pass.")
             if IS_CPYTHON:  # which would wait for the task for ever, and run it meanwhile
-                sys.stdout.flush()
+                if not isinstance(getattr(node.events, "logger", None), Printer):
+                    sys.stdout.flush()  # A Printer has done that, unless it would block.
                 os._exit(EXIT_STATUS)  # type: ignore[attr-defined, unused-ignore]
             sys.exit(EXIT_STATUS)
         await sleep_ms(POLL_MS)
@@ -228,10 +255,8 @@ def _folder(node) -> str:
     """The log's absolute path; empty if the node has a block device. Raises ConfigError."""
     path = node.log_device
     if path is None:
-        # A node that starts again with an empty log breaks the promises in its old one.
-        if LOCAL_FLASH in os.listdir():
-            raise ConfigError("this folder has a log of raftctl's: run it with `raftctl node`")
-        path = "raft-log-%d" % node.id
+        config_folder = _config_folders[node.id] if _shared.get(node.id) is node else ""
+        path = default_folder(node.id, node.cluster, config_folder)
     if hasattr(path, "readblocks"):
         return ""
     if not (path and isinstance(path, str) or hasattr(path, "__fspath__")):
@@ -260,12 +285,12 @@ def _open_files(node, files: FileDevice, notes: NoteFile) -> None:
     if files.is_new:
         node.events("log_created", path=files.path)
     lost = owner.check_files(files)
+    if HAS_PAGE_CACHE:
+        write_again(files)
     node.open(files, owner, notes)
     node.store.on_write = notes.update
     if lost or node.store.damage is not None:
         warn(node, "The log %s is damaged: this node has no vote until it is healed." % files.path)
-    if is_on_boards_fat(files.path + "/" + OWNER_FILE):
-        warn(node, "A power cut can destroy %s, on a FAT in flash: use littlefs." % files.path)
 
 
 async def _print_hints(node, founders: list) -> None:

@@ -10,7 +10,8 @@ import os
 
 from raft.interpreter import sync, sync_folder
 from raft.refusals import StoreError
-from raft.storage.folder import exists, make_folder
+from raft.storage.folder import HAS_PAGE_CACHE, create_private, exists, make_folder
+from raft.storage.last_write import LastWrite
 from raft.storage.sector import SECTOR_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from typing import Any
 
 COUNT, SIZE, ERASE = 4, 5, 6  # operations of `ioctl`
+CHECKED_FILES = 128  # at most, by one call of `check_files`
 GROUP = 8  # sectors in one subfolder
 UNFINISHED = "raft.unfinished"  # this file is in the folder until all sectors are
 OWNER_FILE = "owner.json"  # see api/log_owner.py
@@ -45,6 +47,8 @@ class FileDevice:
         # To open a file takes littlefs hundreds of reads, so the last one stays open.
         self._sector = -1
         self._file: Any = None
+        self._last_write = LastWrite()
+        self._checked = 0  # the sector that `check_files` has reached
 
     def ioctl(self, operation: int, sector: int) -> int:
         if operation == ERASE:
@@ -53,12 +57,16 @@ class FileDevice:
 
     def readblocks(self, sector: int, buffer, offset: int = 0) -> None:
         file = self._opened(sector)
-        # FAT extends a file at a seek past its end, with whatever the card held before.
-        file.seek(min(offset, file.seek(0, 2)))
-        data = file.read(len(buffer))
+        try:
+            # FAT extends a file at a seek past its end, with whatever the card held before.
+            file.seek(min(offset, file.seek(0, 2)))
+            data = file.read(len(buffer))
+        except OSError as e:
+            raise StoreError("the log %s can't be read: check its disk: %r" % (self.path, e))
         buffer[:] = data + b"\xff" * (len(buffer) - len(data))
 
     def writeblocks(self, sector: int, buffer, offset: int = 0) -> None:
+        self._last_write.check()
         file = self._opened(sector)
         try:
             start = min(offset, file.seek(0, 2))
@@ -67,9 +75,30 @@ class FileDevice:
             if file.write(data) != len(data):
                 raise OSError("a write was cut short")
             sync(file)
-            os.stat(self._name(sector))  # An open file outlives its deletion, and takes writes.
+            if HAS_PAGE_CACHE:
+                self._last_write.record(self._name(sector), start, data)
+            else:  # To open a file again takes a board too long, and nothing else replaces one.
+                os.stat(self._name(sector))
         except OSError as e:
             raise self._unwritable(e)
+
+    def rewrite(self, sector: int) -> None:
+        """Write what the sector holds once more (last_write.py)."""
+        data = bytearray(SECTOR_BYTES)
+        self.readblocks(sector, data)
+        self.writeblocks(sector, data)
+
+    def check_files(self) -> None:
+        """Raises StoreError if a start wouldn't find the log. A large one takes several calls."""
+        self._last_write.check()
+        for _ in range(min(self._sectors, CHECKED_FILES)):
+            self._checked = (self._checked + 1) % self._sectors
+            name = self._name(self._checked)
+            try:
+                if os.stat(name)[6] < SECTOR_BYTES:
+                    raise OSError("it has become shorter")
+            except OSError as e:
+                raise StoreError("%s was deleted or replaced while its node ran: %r" % (name, e))
 
     def short_files(self) -> list:
         """(sector, size) of each file that lacks its end. Raises StoreError if one is read-only."""
@@ -151,12 +180,14 @@ def _names(path: str) -> list:
 def _create(path: str, groups: int) -> None:
     """The folder is filled in place, because a mount point or a link can't be replaced."""
     marker = "%s/%s" % (path, UNFINISHED)
+    create_private(marker)
     open(marker, "ab").close()
     sync_folder(path + "/")
     for group in range(max(groups, _count(path))):  # an interrupted attempt may have had more
         folder = "%s/%d" % (path, group)
         make_folder(folder)
         for number in range(GROUP):
+            create_private("%s/%d" % (folder, number))
             with open("%s/%d" % (folder, number), "wb") as file:
                 if file.write(ERASED) != SECTOR_BYTES:
                     raise OSError("a write was cut short")

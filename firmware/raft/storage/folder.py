@@ -14,7 +14,8 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Any
 
-PRIVATE = 0o700
+PRIVATE, PRIVATE_FILE = 0o700, 0o600
+PROBE = "/raft.probe"  # exists for a moment, to find out the type of the file system
 EXCLUSIVE_NOW = 6  # LOCK_EX | LOCK_NB of flock(2)
 WOULD_BLOCK = 35 if sys.platform == "darwin" else 11
 WINDOWS_LOCK = "raft.lock"  # Windows can lock a file, but no folder
@@ -27,7 +28,7 @@ _locked: set = set()  # the paths that this program has locked; a board has no o
 def libc() -> "Any":  # type: ignore[explicit-any]
     """The C library on MicroPython's Unix port, and None elsewhere."""
     try:
-        return None if IS_CPYTHON else __import__("ffi").open(None)
+        return __import__("ffi").open(None) if HAS_PAGE_CACHE and not IS_CPYTHON else None
     except (ImportError, OSError):
         return None
 
@@ -40,14 +41,34 @@ def exists(path: str) -> bool:
     return True
 
 
-def is_on_boards_fat(file: str) -> bool:
-    """Whether that file, whose name is in lower case, is on a FAT in a board's own flash.
+def refuse_boards_fat(path: str) -> None:
+    """Raises StoreError if that folder is on a FAT in a board's own flash, and OSError.
 
     That flash is mounted at the root. Of a board's file systems, only FAT ignores the case.
     """
-    if HAS_PAGE_CACHE or not exists(file[:-1] + file[-1].upper()):
-        return False
-    return bool(_os.statvfs(file)[:3] == _os.statvfs("/")[:3])
+    if HAS_PAGE_CACHE or _os.statvfs(path)[:3] != _os.statvfs("/")[:3]:
+        return
+    folder = path.rstrip("/")
+    open(folder + PROBE, "ab").close()
+    is_fat = exists(folder + PROBE.upper())
+    os.remove(folder + PROBE)
+    if is_fat:
+        raise StoreError(
+            "a power cut can destroy the log %s, on a FAT in the board's flash: copy the board's "
+            "files off, format it as littlefs, and copy them back" % path
+        )
+
+
+def create_private(path: str) -> None:
+    """Create an empty file that only this user can read, unless it exists. Raises OSError."""
+    if exists(path):
+        return
+    if IS_CPYTHON:
+        _os.close(_os.open(path, _os.O_WRONLY | _os.O_CREAT, PRIVATE_FILE))
+    elif library := libc():  # If this fails, so does the caller's `open`, with the reason.
+        number = library.func("i", "creat", "si")(path, PRIVATE_FILE)
+        if number >= 0:
+            library.func("i", "close", "i")(number)
 
 
 def make_folder(path: str) -> None:
@@ -58,10 +79,8 @@ def make_folder(path: str) -> None:
     try:
         if IS_CPYTHON:
             _os.mkdir(path, PRIVATE)
-        else:
-            os.mkdir(path)
-            if library := libc():
-                library.func("i", "chmod", "si")(path, PRIVATE)
+        elif not (library := libc()) or library.func("i", "mkdir", "si")(path, PRIVATE):
+            os.mkdir(path)  # on a board, or to raise the reason
         sync_folder(path + "/..")
     except OSError as e:
         # Parents aren't created, because a missing one is often a volume that isn't mounted.

@@ -113,8 +113,9 @@ def shorten(path, size):
 def test_a_node_whose_newest_file_was_cut_short_stays_untrusted():
     for size in 0, 48, 100:
         with Folder() as folder:
-            device = written(folder)
+            written(folder)
             shorten(folder + "/0/0", size)
+            device = opened(folder, SECTORS)
 
             assert owner_of(folder).check_files(device) == [0]
             assert owner_of(folder).check_files(device) == []
@@ -168,9 +169,10 @@ def test_a_new_folder_is_private_and_has_one_user_by_whichever_name():
 
 def test_a_short_file_is_noticed_without_the_record_of_the_owner():
     with Folder() as folder:
-        device = written(folder)
+        written(folder)
         shorten(folder + "/0/0", 100)
         os.remove(folder + "/owner.json")
+        device = opened(folder, SECTORS)
 
         assert owner_of(folder).check_files(device) == [0]
 

@@ -44,7 +44,8 @@ def test_a_read_past_the_end_of_a_sector_leaves_it_erased():
 
 
 ON_A_BOARD = """
-import vfs
+import os, vfs
+from raft.refusals import StoreError
 from raft.storage import folder
 from tests.firmware.storage.on_file_systems import Medium
 
@@ -53,21 +54,25 @@ vfs.umount("/")
 for own, card in ("VfsFat", "VfsLfs2"), ("VfsLfs2", "VfsFat"):
     Medium(own, bytes(200 * 1024)).mount("/", True)
     Medium(card, bytes(400 * 1024)).mount("/sd", True)
-    for file in "/owner.json", "/sd/owner.json":
-        open(file, "wb").close()
-        print(folder.is_on_boards_fat(file), end=" ")
+    for path in "/log", "/sd/log":
+        folder.make_folder(path)
+        try:
+            folder.refuse_boards_fat(path)
+            print("taken", os.listdir(path), end=" ")
+        except StoreError:
+            print("refused", os.listdir(path), end=" ")
     vfs.umount("/sd")
     vfs.umount("/")
 """
 
 
-def test_only_a_fat_in_the_boards_own_flash_is_warned_of():
+def test_only_a_fat_in_the_boards_own_flash_is_refused():
     script = "import sys; sys.path.append('firmware')" + ON_A_BOARD
     command = [*need_micropython(), "-X", "heapsize=16M", "-c", script]
 
     done = subprocess.run(command, cwd=FIRMWARE.parent, capture_output=True, text=True, timeout=60)
 
-    assert done.stdout + done.stderr == "True False False False "
+    assert done.stdout + done.stderr == "refused [] " + "taken [] " * 3
 
 
 @pytest.mark.slow
