@@ -101,7 +101,9 @@ def become_node(
     address = config["listen"] = LOOPBACK if member.is_client else _listens_at(member)
     state = (state or state_folder(cluster, node)).resolve()
     try:
-        state.mkdir(mode=0o700, parents=True, exist_ok=True)
+        for folder in (*reversed(state.parents), state):
+            if not folder.is_dir():
+                folder.mkdir(0o700, exist_ok=True)
         lock = _lock(state)
         # A client's log is empty, and only marks its folder.
         _prepare_log(state, ERASED_KB * cluster.flash_kb * (not member.is_client))
@@ -111,7 +113,7 @@ def become_node(
         if app:
             _warn_of_hidden(app.resolve().parent)
             (state / FAILURE_FILE).unlink(missing_ok=True)  # the app may be another by now
-            write_whole(state / DATA_LIST, _data_list(app.resolve().parent, cluster))
+            write_whole(state / DATA_LIST, _data_list(app.resolve().parent, cluster), private=True)
     except OSError as e:
         raise DeskError(f"the folder {state} can't be used: {e.strerror}") from e
     _check_ports(cluster, member, address)
@@ -264,13 +266,16 @@ def _prepare_log(state: Path, erased: bytes) -> None:
         if (state / "0" / "0").exists():
             raise DeskError(f"{state} has the log of a script's own node: start that script")
         record.unlink(missing_ok=True)
-        write_whole(log, erased)
+        write_whole(log, erased, private=True)
         for folder in state.parents:  # any of them may be new
-            with suppress(OSError):
+            try:
                 sync_folder(folder)
+            except OSError as e:  # Other errors say that this folder can't be synced at all.
+                if e.errno in (errno.EIO, errno.ENOSPC):
+                    raise
     size = b"%d" % log.stat().st_size
     if not record.exists():
-        write_whole(record, size)
+        write_whole(record, size, private=True)
     elif record.read_bytes() != size:
         raise DeskError(
             f"{log} is damaged, since its size has changed: if all other nodes are healthy, delete "

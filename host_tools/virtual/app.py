@@ -5,7 +5,7 @@ A board imports the compiled app instead (host_tools/toolchain/apps/app.py).
 
 import sys
 
-from host_tools.virtual import desk
+from host_tools.virtual import config, desk, system
 from raft.program import Node
 
 
@@ -40,6 +40,7 @@ def main() -> None:
         from host_tools.virtual.spectator import Spectator
 
         Node.deployed_on = Spectator(Node.deployed_on, settings["desk"]["boards_jobs"])
+    system.umask(config.umask)
     desk.begin(hardware)
     with open(path, "rb") as file:
         source = file.read().lstrip(b"\xef\xbb\xbf")

@@ -5,6 +5,7 @@ import json
 FILE = "raft-node.json"  # as in firmware/raft/config.py
 
 home = ""  # with a slash behind it; by default the working directory, which an app may change
+umask = 0o22  # that the process has started with, and that its app gets
 
 
 def path(name):

@@ -24,6 +24,7 @@ from raft import interpreter
 MAX_INPUTS_BYTES = 16384
 POLL_MS = 10
 FILES_MS = 40  # between two looks at INPUTS, and two writes of PINS
+LASTING_FAILURES = 25  # of those writes, in a row: then that is reported
 # In the environment, which outlives a reset: `Circuit.clock_s`, driven pins and the wake reason
 _KEPT = "RAFT_DESK_KEPT"
 _BLANK = "host_tools.virtual.hardware.blank"
@@ -54,6 +55,7 @@ class DeskChip(ProcessChip):
         self._ticks, self._now = _ticks_ms(), 0
         self._looked = -FILES_MS
         self._read = self._written = ""
+        self._failed_writes = 0
 
     def now(self) -> int:
         ticks = _ticks_ms()
@@ -117,9 +119,11 @@ class DeskChip(ProcessChip):
         if text != self._written:
             try:
                 overwrite(config.path(PINS), text.encode())
-                self._written = text
-            except OSError:
-                pass  # on Windows while somebody reads it: again at the next look
+                self._written, self._failed_writes = text, 0
+            except OSError as e:  # as on Windows while somebody reads it: again at the next look
+                self._failed_writes += 1
+                if self._failed_writes == LASTING_FAILURES:
+                    print("%s can't be written: %r" % (config.path(PINS), e))
 
     def reset(self, cause: int, wake_reason: int = 0) -> None:
         outputs = self.circuit.outputs

@@ -14,6 +14,10 @@ from host_tools.virtual.hardware.nor import (
 )
 from host_tools.virtual.system import sync
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.storage.last_write import LastWrite
+
 # Ready: for what its chip does, a board needs no memory
 _ERASED = b"\xff" * BLOCK_BYTES
 
@@ -58,10 +62,12 @@ class Flash(NorFlash):
     board's flash, and `kill -9` meanwhile leaves what a power cut would: some bits of the page
     or block under way are new.
 
-    disk_error: the type of what a failure of the disk raises.
+    disk_error: the type of what a failure of the disk raises. last_write: None, or checks that
+    `path` still names the file that takes the writes.
     """
 
     disk_error: "type[Exception]" = OSError
+    last_write: "LastWrite | None" = None
 
     def __init__(self, path, slow=False, start=0, size=None):
         self.path = path
@@ -86,6 +92,12 @@ class Flash(NorFlash):
         if not is_erased:
             self._check_overwrite(at, buf)
         self._write(at, buf, PAGE_BYTES, PAGE_MS)
+
+    def rewrite(self, block: int) -> None:
+        """Write what the block holds once more (raft/storage/last_write.py)."""
+        data = bytearray(BLOCK_BYTES)
+        self.readblocks(block, data)
+        self._write(block * BLOCK_BYTES, data, BLOCK_BYTES, PAGE_MS)
 
     def close(self):
         self._file.close()
@@ -113,6 +125,8 @@ class Flash(NorFlash):
 
     def _write(self, at, buf, step, step_ms):
         """step: the bytes that change at a time, where the chip is slow; step_ms: how long."""
+        if self.last_write:
+            self.last_write.check()
         try:
             if self.slow:
                 view, start, end = memoryview(buf), at, at + len(buf)
@@ -125,6 +139,8 @@ class Flash(NorFlash):
             sync(self._file)
         except OSError as e:
             raise self._failed("written", e)
+        if self.last_write:
+            self.last_write.record(self.path, self.start + at, bytes(buf))
 
     def _change(self, at, new, step_ms):
         old = bytearray(len(new))

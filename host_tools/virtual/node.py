@@ -2,12 +2,13 @@
 
 import asyncio
 
-from host_tools.virtual import access_point, loopback, process, system
+from host_tools.virtual import access_point, loopback, printing, process, system
 from host_tools.virtual.config import path
 from host_tools.virtual.flash import Flash
-from raft.interpreter import SMALL_HEAP
+from raft.interpreter import SMALL_HEAP, sleep_ms
 from raft.node import Node
 from raft.refusals import StoreError
+from raft.storage.last_write import CHECK_MS, LastWrite, write_again
 from raft.storage.note_file import NoteFile
 from raft.storage.sector import SECTOR_BYTES
 from raft.wire.udp import resolve
@@ -32,14 +33,19 @@ class DeskNode(Node):
         config.setdefault("broadcast", loopback.ADDRESSES)
         # "", "always" or "synchronized"; see time_source.py
         self.share_clock = config.get("desk", {}).get("share_clock", "")
+        self._last_write = LastWrite()
         super().__init__(config, *args, **kwargs)
 
     def open(self, partition: object, memory: object = None, keeper: object = None) -> None:
         """A computer keeps the log's note in a file, which each write brings up to date."""
+        printing.count_in(self.events)
         if isinstance(partition, Flash):
             # The store would take an OSError for a worn sector, and go on to the next.
             partition.disk_error = StoreError
-        notes = NoteFile(path("."))
+            partition.last_write = self._last_write
+            process.before_reset.append(self._end_if_log_is_gone)
+            write_again(partition)
+        notes = self._notes = NoteFile(path("")[:-1] or ".", print)
         super().open(partition, memory, notes)
         self.store.on_write = notes.update
 
@@ -57,7 +63,7 @@ class DeskNode(Node):
         if not SMALL_HEAP:
             self.core.log.ram_bytes = LOG_RAM_BYTES
             self.apply_burst, self.apply_bytes = APPLY_BURST, APPLY_BYTES
-        helpers = [asyncio.create_task(self._leave_when_told())]
+        helpers = [asyncio.create_task(task()) for task in (self._leave_when_told, self._watch)]
         if self.share_clock:
             from host_tools.virtual.time_source import share
 
@@ -72,6 +78,24 @@ class DeskNode(Node):
                 helper.cancel()
         if self._is_told:
             raise KeyboardInterrupt
+
+    async def _watch(self) -> None:
+        """Stop if the log is gone, even if there is nothing to write."""
+        while not self._is_stopped:
+            self._notes.close_file()
+            try:
+                self._last_write.check()
+            except StoreError as e:
+                self._begin_step()  # which never ends, so nothing more is acknowledged
+                self.failed("log", e)
+            await sleep_ms(CHECK_MS)
+
+    def _end_if_log_is_gone(self) -> None:
+        """After a reset, the node would take whatever is there now for its log."""
+        try:
+            self._last_write.check()
+        except StoreError as e:
+            printing.end("This node has ended: %s. See `raftctl manual troubleshooting`." % e)
 
     async def _leave_when_told(self):
         await system.wait_for_signal()

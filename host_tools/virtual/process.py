@@ -22,6 +22,8 @@ RTC_FILE = "rtc.bin"  # for the boot after a bite of the watchdog, which comes u
 CAUSE, RTC = "RAFT_DESK_RESET", "RAFT_DESK_RTC"  # in the environment, which outlives a reset
 RESERVE_BYTES = 4096
 
+before_reset: list = []  # of functions; one may end the process instead
+
 _chips: list = []
 
 
@@ -39,6 +41,7 @@ def overwrite(path: str, data: bytes) -> None:
         size = os.stat(path)[6]
     except OSError:
         size = 0
+        system.create_private(path)
     with open(path, "r+b" if size else "wb") as file:
         file.write(data + b" " * (size - len(data)))
 
@@ -54,7 +57,7 @@ class ProcessChip(Chip):
         self.nvs = NvsFile()
         self.rtc = self.load_rtc()
         self._began = time.time()
-        self._is_watched = False
+        self._is_watched = self._is_rtc_failing = False
         self._reserve = [bytearray(RESERVE_BYTES)]  # a board's reset takes no memory; this one does
         _chips.append(self)
 
@@ -75,6 +78,8 @@ class ProcessChip(Chip):
         self._reserve.clear()
         gc.collect()
         system.kill_after(0)  # a watchdog has to be set up again
+        for prepare in before_reset:
+            prepare()
         os.putenv(CAUSE, str(cause))
         os.putenv(RTC, self.rtc.hex())
         state, lock, interpreter = sys.argv[1], sys.argv[2], sys.argv[3:]
@@ -108,8 +113,11 @@ class ProcessChip(Chip):
         try:
             if self._is_watched:
                 overwrite(config.path(RTC_FILE), len(self.rtc).to_bytes(2, "little") + self.rtc)
-        except OSError:
-            pass
+            self._is_rtc_failing = False
+        except OSError as e:
+            if not self._is_rtc_failing:
+                print("%s can't be written: %r" % (config.path(RTC_FILE), e))
+            self._is_rtc_failing = True
 
     def nvs_get(self, namespace: str, key: str) -> int | bytes | None:
         return self.nvs.get(namespace, key)

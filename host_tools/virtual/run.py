@@ -31,15 +31,24 @@ def main():
         firmware = package + "/shipped/firmware"
     others = [path for path in sys.path if path.replace(os.sep, "/") not in ("", here)]
     sys.path[:] = [here + "/stubs", firmware] + others + [project]
-    os.chdir(sys.argv[1])
+    try:
+        os.chdir(sys.argv[1])
+    except OSError as e:
+        print("The node's folder %s can't be used: %r" % (sys.argv[1], e))
+        sys.exit(1)
     if sys.platform == "win32":
         from host_tools.virtual import windows
 
         windows.apply()
 
-    from host_tools.virtual import config, habits, system, tracing
+    from host_tools.virtual import config, habits, printing, process, system, tracing
 
     config.home = os.getcwd() + "/"
+    config.umask = system.umask(0o77)  # until the app starts, so for the copies of its files too
+    process.before_reset.append(lambda: system.umask(config.umask))
+    system.write_to_reader()
+    printing.install()
+    process.before_reset.append(printing.drain)
     habits.apply()
     tracing.apply()
     settings = config.read()
@@ -52,7 +61,6 @@ def main():
         from host_tools.virtual.desk import install
 
         install(settings)
-    system.write_to_reader()
     system.stop_on_signals()
     import raft.node
     from host_tools.virtual.node import DeskNode
@@ -60,33 +68,53 @@ def main():
     raft.node.Node = tracing.kind(DeskNode)  # type: ignore[misc] # for main.py and programs
     find_apps(desk.get("apps"))
     remember_errors()
+    safe_modes = record_safe_modes()
     path = firmware + "/main.py"
     with open(path) as f:
         code = compile(f.read(), path, "exec")
     exec(code, {"__name__": "__main__", "__file__": path})
-    explain_end()
+    if safe_modes:  # A board would wait there, or announce a retry.
+        cause = os.getenv(LAST_ERROR) if safe_modes[0] == "crashes" else safe_modes[0]
+        printing.end(
+            "A computer doesn't retry: start the node again once this is mended: %s"
+            % (cause or "see the last traceback")
+        )
+    printing.drain()
 
 
 def remember_errors() -> None:
     """The firmware prints the error of a crash just before it resets."""
+    from board.record import FAILURE_FILE
     from raft import interpreter
+    from raft.storage.folder import create_private
 
     print_exception = interpreter.print_exception
 
     def remember(error: BaseException) -> None:
         print_exception(error)
         os.putenv(LAST_ERROR, repr(error)[:1000])
+        try:
+            create_private(FAILURE_FILE)  # The firmware writes the traceback there next.
+            open(FAILURE_FILE, "ab").close()
+        except OSError as e:
+            print("%s can't be written: %r" % (FAILURE_FILE, e))
 
     interpreter.print_exception = remember
 
 
-def explain_end() -> None:
-    """A board in safe mode announces a retry. This process ends instead, so it says that last."""
-    from board.supervision.safe_mode import END, RETRY, RTC
+def record_safe_modes() -> list:
+    """The list gets the reason if the firmware enters safe mode."""
+    from raft.report.events import Events
 
-    if RTC().memory()[END : END + 1] == bytes((RETRY,)):
-        cause = os.getenv(LAST_ERROR) or "see the last traceback"
-        print("A computer doesn't retry: start the node again once this is mended: " + cause)
+    reasons, emit = [], Events.__call__
+
+    def record(events: Events, what: str, **facts: object) -> None:
+        if what == "safe_mode":
+            reasons.append(facts["reason"])
+        emit(events, what, **facts)
+
+    Events.__call__ = record  # type: ignore[assignment, method-assign]
+    return reasons
 
 
 def find_apps(folder):

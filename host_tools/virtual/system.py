@@ -6,6 +6,8 @@ mac(): the board's MAC (6 bytes), which the environment may name.
 kill_after(ms): the process dies of SIGALRM then, unless this is called again before; 0: not at all.
 stop_on_signals(): SIGTERM and SIGINT are a KeyboardInterrupt out of asyncio from now on.
 wait_for_signal(): await it: one of the two has come, and they are no KeyboardInterrupt any more.
+create_private(path): an empty file that only this user can read, in the place of any other.
+umask(mask): as umask(2). exit_now(status): the process ends, and runs nothing more.
 write_to_reader(): stdout gives a line as soon as it is whole, to a pipe too, and the process ends
 when nobody reads them any more.
 
@@ -20,6 +22,9 @@ SIGINT = 2
 SIGPIPE = 13
 SIGTERM = 15
 F_FULLFSYNC = 51  # of macOS, whose fsync leaves the data in the cache of the drive
+# EIO, ENXIO and ENOSPC. Other errors of F_FULLFSYNC say that a file system has no such call.
+DISK_ERRORS = 5, 6, 28
+PRIVATE = 0o600
 IS_MAC = sys.platform == "darwin"
 
 _MAC = "RAFT_DESK_MAC"
@@ -45,6 +50,8 @@ if sys.implementation.name == "micropython":
 
     _libc = ffi.open(None)
     _close = _libc.func("i", "close", "i")
+    exit_now = _libc.func("v", "_exit", "i")
+    umask = _libc.func("i", "umask", "i")
     _execv = _libc.func("i", "execv", "pp")
     _signal = _libc.func("p", "signal", "ip")
     _setitimer = _libc.func("i", "setitimer", "ipp")
@@ -63,8 +70,12 @@ if sys.implementation.name == "micropython":
 
     def sync(file):
         file.flush()  # which is fsync(2): extmod/vfs_posix_file.c
-        if IS_MAC:
-            _libc.func("i", "fcntl", "ii")(file.fileno(), F_FULLFSYNC)
+        if IS_MAC and _libc.func("i", "fcntl", "ii")(file.fileno(), F_FULLFSYNC):
+            if (number := os.errno()) in DISK_ERRORS:  # type: ignore[attr-defined]
+                raise OSError(number)
+
+    def create_private(path: str) -> None:
+        _close(_libc.func("i", "creat", "si")(path, PRIVATE))  # The caller's `open` fails too.
 
     def replace_process(argv, keep):
         become(command(argv), keep)
@@ -136,6 +147,8 @@ else:
     # first and would lose it, so the handlers record it. On MicroPython it stays pending.
     _received: set[int] = set()
 
+    exit_now, umask = os._exit, os.umask
+
     def exit_if_signalled() -> None:
         if _received:
             os._exit(0)
@@ -173,8 +186,12 @@ else:
         if IS_MAC:
             try:
                 __import__("fcntl").fcntl(file.fileno(), F_FULLFSYNC)
-            except OSError:
-                pass  # a network share has no such call
+            except OSError as e:
+                if e.errno in DISK_ERRORS:
+                    raise
+
+    def create_private(path: str) -> None:
+        os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, PRIVATE))
 
     def replace_process(argv, keep):
         exit_if_signalled()

@@ -66,5 +66,6 @@ def test_a_node_that_can_write_no_file_ends_with_the_cause(tmp_path):
         until(lambda: nodes.printed("start the node again"))
 
         assert "File too large" in nodes.printed("start the node again")[0]
+        until(lambda: nodes.ended() == {1: 1})
         nodes.kill(1)
         nodes.lines.clear()

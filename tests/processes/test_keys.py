@@ -188,4 +188,5 @@ def test_a_node_whose_configuration_is_wrong_does_not_tell_its_keys(tmp_path: Pa
         )  # fmt: skip
 
         assert "safe_mode" in done.stdout and "keys_must_be" in done.stdout
+        assert done.returncode == 1
         assert not tells(done.stdout + done.stderr, key)

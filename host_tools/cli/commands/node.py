@@ -60,7 +60,8 @@ def node(
     """Run a node or a client board on this machine.
 
     Runs in the foreground, and prints its events to stdout, one per line. SIGTERM and Ctrl-C stop
-    it; a leader transfers leadership first. Acknowledged writes survive even SIGKILL.
+    it; a leader transfers leadership first. Acknowledged writes survive even SIGKILL. A node that
+    can't go on, as after a lasting disk error, ends with status 1.
 
     The app gets this computer's clock. It gets a board's clock on a client board, and on a node of
     a local cluster that has --hardware or a folder desk/.
