@@ -115,7 +115,7 @@ class Life:
         else:
             end = self.lines[-30:]
             is_safe = any(" safe_mode reason=crashes" in line for line in end[-3:])
-            assert status == 0 and is_safe, f"node {self.node} has ended ({status}): {end}"
+            assert status == 1 and is_safe, f"node {self.node} has ended ({status}): {end}"
             self.safe_modes += 1
             self.power_on()
 

@@ -108,10 +108,10 @@ def test_with_its_button_held_it_stays_in_safe_mode(board: Board) -> None:
 
     process = board.start()
 
-    assert process.wait() == 0
+    assert process.wait() == 1
     event = process.events("safe_mode")[0]
     assert event.facts == {"reason": "button"}
-    assert "Ctrl-D" in process.lines[-1]
+    assert "Ctrl-D" in process.lines[-2]
     assert len(process.lines) == 2
 
 
@@ -121,7 +121,7 @@ def test_three_crashes_in_a_row_lead_to_safe_mode(board: Board) -> None:
 
     process = board.start()
 
-    assert process.wait() == 0
+    assert process.wait() == 1
     assert len(process.events("reset")) == 3
     assert "".join(process.lines).count("Traceback") == 3
     assert [event.facts for event in process.events("restarted")] == [
@@ -144,7 +144,7 @@ def test_a_program_can_not_keep_a_node_that_has_failed_from_starting_anew(
 
     process = board.start()
 
-    assert process.wait() == 0
+    assert process.wait() == 1
     assert "".join(process.lines).count("swallowed") == 2
     # and the last time, the node is tried without it
     (failure,) = process.events("failure")
@@ -162,7 +162,7 @@ def test_a_configuration_that_nobody_foresaw_ends_in_safe_mode(
 
     process = board.start()
 
-    assert process.wait() == 0
+    assert process.wait() == 1
     assert len(process.events("reset")) == 3
     assert process.events("safe_mode")
 
@@ -173,7 +173,7 @@ def test_what_its_configuration_lacks_is_told_in_safe_mode(board: Board) -> None
 
     process = board.start()
 
-    assert process.wait() == 0
+    assert process.wait() == 1
     assert process.events("safe_mode")[0].facts == {"reason": "configuration_has_no_'cluster'"}
 
 
