@@ -58,7 +58,7 @@ def _homes(cluster: str) -> list:
     """The folders that may hold the log. A new one goes into the first that can be written."""
     if not HAS_PAGE_CACHE:
         return [""]  # a board's root
-    script = _script().replace(os.sep, "/")
+    script = _script().replace(_os.sep, "/")
     folder = script.rpartition("/")[0]
     is_installed = folder.rpartition("/")[2] in INSTALLED_IN or INSTALLED_UNDER in script
     is_installed |= hasattr(sys, "frozen")  # PyInstaller unpacks it anew at each start.

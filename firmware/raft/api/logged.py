@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from raft.node import Node
 
 DEBUG, INFO, WARNING, ERROR = 10, 20, 30, 40  # as in `logging`, which MicroPython lacks
+_NEWLINE = getattr(os, "linesep", "\n")
 ERRORS = "alarm", "crash", "failure", "machine_fault"
 WARNINGS = (
     "damage", "flash_fault", "learner", "lock_failed", "lock_kept", "lock_lost", "out", "overfull",
@@ -58,7 +59,7 @@ class Printer:
             encoding = getattr(stream, "encoding", None) or "utf-8"
             text = text.encode(encoding, "backslashreplace").decode(encoding)
         if HAS_PAGE_CACHE and stream and stream is getattr(sys, "__stdout__", stream):
-            data = text.replace("\n", os.linesep).encode(encoding) if IS_CPYTHON else text.encode()
+            data = text.replace("\n", _NEWLINE).encode(encoding) if IS_CPYTHON else text.encode()
             Printer.stdout = Printer.stdout or Output(stream)
             Printer.stdout.put(data, self._on_lost)
             return
