@@ -112,7 +112,7 @@ def test_with_its_button_held_it_stays_in_safe_mode(board: Board) -> None:
     event = process.events("safe_mode")[0]
     assert event.facts == {"reason": "button"}
     assert "Ctrl-D" in process.lines[-2]
-    assert len(process.lines) == 2
+    assert len(process.lines) == 3
 
 
 @each_interpreter
