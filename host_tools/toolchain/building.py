@@ -252,7 +252,9 @@ def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built
     min_kb = plan.min_room_kb(0 if board.is_client else own_keys + costs.EXPIRY_BYTES * has_expiry)
     running = costs.of_parts("heap", counts)
     # An app whose files only fit without the modules for sharing gets warnings in their place.
-    for shared in (sharing.needed(app.usage, bool(app.missing), board), ()):
+    # The one that hides the keys stays, even if the app is then refused.
+    needed = sharing.needed(app.usage, bool(app.missing), board)
+    for shared in (needed, (sharing.FILES,) * (sharing.FILES in needed)):
         added = sharing.files(shared)
         memory = _planned(
             [*(node.files[path] for path in node.loaded), *added.values()], own, board

@@ -53,10 +53,6 @@ RTC_MEMORY = (
     "the node overwrites the RTC's memory, and the heap has no room for the code that would divide "
     "it: keep the value in a file or a key"
 )
-SECRETS = (
-    "raft-node.json among these files has the Wi-Fi password and the cluster's key, and the heap "
-    "has no room for the code that would hide it: offer only the files of a subfolder"
-)
 TIMER = f"timer {OUTPUTS_TIMER} switches the guarded outputs off: use timer 0"
 EARLY_READ = (
     "shared data isn't loaded before node.run(), so this raises RuntimeError: read it in a task, "
@@ -231,15 +227,10 @@ class _Module:
             yield from [(LINK, ANY)] * (sharing.WIFI not in self._shared)
         elif name == "memory" and maker == "RTC":
             yield from [(RTC_MEMORY, ANY)] * (sharing.RTC not in self._shared)
-        elif name in ("listdir", "ilistdir") and self._offers_files():
-            yield from [(SECRETS, ANY)] * (sharing.FILES not in self._shared)
         elif name == "Timer" and self._has_outputs and call.args:
             yield from [(TIMER, ANY)] * (self._constant(call.args[0]) == OUTPUTS_TIMER)
         elif name in ("open", "rename", "remove") and owner in ("", "os", "uos"):
             yield from ((advice, ANY) for advice in self._of_files(name, call))
-
-    def _offers_files(self) -> bool:
-        return any(_is_call(node, "open") for node in ast.walk(self._tree))
 
     def _of_files(self, name: str, call: ast.Call) -> Iterator[str]:
         paths = call.args

@@ -103,6 +103,15 @@ def test_a_scheduled_pump_with_a_setting_runs_even_on_a_stock_esp32(build, tmp_p
         assert board.memory.left >= limits.RADIO_BYTES
 
 
+def test_the_keys_stay_hidden_where_the_heap_has_no_room_to_share_anything_else(build):
+    serving = "import machine, os\nmachine.RTC().memory()\n[open(name) for name in os.listdir()]\n"
+
+    assert build(serving).shared == ("rtc", "files")
+    cramped = build(f"{serving}TABLE = {bytes(60_000)!r}\n")
+
+    assert cramped.shared == ("files",) and "board/app_files.mpy" in cramped.files
+
+
 def test_a_cache_that_is_damaged_or_can_not_be_written_only_costs_time(tmp_path, monkeypatch):
     board = Target.parse(BOARD)
     made = cache.firmware(None, board)

@@ -56,11 +56,11 @@ def test_what_does_no_harm_gets_no_warning(tmp_path, text):
 
 
 def test_what_a_full_heap_cannot_share_gets_one(tmp_path):
-    text = "WLAN(0).disconnect()\nRTC().memory()\n[open(name) for name in os.listdir()]"
+    text = "WLAN(0).disconnect()\nRTC().memory()"
 
     lines = found(tmp_path, text, shared=())
 
-    assert "Wi-Fi link" in lines[0] and "RTC's memory" in lines[1] and "password" in lines[2]
+    assert "Wi-Fi link" in lines[0] and "RTC's memory" in lines[1]
 
 
 def test_the_advice_fits_the_board(tmp_path):
