@@ -71,7 +71,7 @@ def copy_without_apps(path: Path, copy: Path) -> None:
     for table in (document, *document["node"]):
         table.pop("app", None)
     document.pop("client", None)
-    copy.write_text(tomlkit.dumps(document), encoding="utf-8")
+    write_whole(copy, tomlkit.dumps(document).encode())
 
 
 def _edit(path: Path, change: Callable[[Any], object]) -> None:
@@ -86,6 +86,6 @@ def write(path: Path, text: str) -> None:
     """The whole file or nothing."""
     cluster.parse(path, text)
     try:
-        write_whole(path, text.replace("\n", os.linesep).encode())
+        write_whole(path, text.replace("\n", os.linesep).encode(), private=False)
     except OSError as e:
         raise ClusterFileError(f"{path} can't be written: {e.strerror}") from e

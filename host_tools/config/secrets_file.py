@@ -138,7 +138,7 @@ def save(file: Path, secrets: Secrets) -> None:
     if secrets.credential:
         document[CREDENTIAL] = dict(vars(secrets.credential))
     try:
-        write(file, tomlkit.dumps(document).encode())
+        write_whole(file, tomlkit.dumps(document).encode())
     except OSError as e:
         raise SecretsError(f"{file} can't be written: {e.strerror}") from e
 

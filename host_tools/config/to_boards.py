@@ -9,6 +9,7 @@ import tomlkit
 
 from host_tools.config import cluster, edit
 from host_tools.config.model import HOW_ON_BOARDS, HOW_ON_DESK, LOOPBACK, Cluster, Member
+from host_tools.files import write_whole
 
 BOARD_KEYS = "mac", "board", "host", "port", "client_port"
 
@@ -62,7 +63,7 @@ def save(path: Path, text: str) -> Path:
     cluster.parse(path, text)
     names = (f"{path.stem}-desk{n if n > 1 else ''}{path.suffix}" for n in count(1))
     copy = next(file for file in map(path.with_name, names) if not file.exists())
-    copy.write_bytes(path.read_bytes())
+    write_whole(copy, path.read_bytes())
     edit.write(path, text)
     return copy
 

@@ -5,6 +5,7 @@ from pathlib import Path, PurePosixPath
 
 from host_tools import compat
 from host_tools.device.repl import Repl
+from host_tools.files import make_folder, write_whole
 
 File = tuple[str, int]  # path on the board, and bytes
 MOST = 500  # files that are listed to find out whose they are
@@ -121,9 +122,9 @@ def save(repl: Repl, folder: Path) -> Sequence[File]:
     repl.run("import machine\nmachine.WDT(timeout=3600000)")
     repl.run(ON_BOARD)
     files = _files(repl, 1_000_000)
-    folder.mkdir(parents=True, exist_ok=True)
+    make_folder(folder)
     for path, _ in files:
         file = folder.joinpath(*map(compat.file_name, PurePosixPath(path).parts))
-        file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_bytes(repl.read(path))
+        make_folder(file.parent)
+        write_whole(file, repl.read(path))
     return files

@@ -14,6 +14,7 @@ from host_tools import folders
 from host_tools.config.boards import Board
 from host_tools.device import flashing
 from host_tools.device.flashing import FlashError
+from host_tools.files import make_folder
 
 FOLDER = folders.own("build/firmware")
 SUM_SUFFIX = ".sha256"  # of the file beside each, in the form of `sha256sum`
@@ -59,7 +60,7 @@ def download(wanted: Sequence[Board], version: str) -> list[Path]:
         raise DownloadError(
             f"mpflash isn't installed: `pip install mpflash` does that; or {_by_hand(wanted[0])}"
         )
-    FOLDER.mkdir(parents=True, exist_ok=True)
+    make_folder(FOLDER)
     with tempfile.TemporaryDirectory(prefix="new-", dir=FOLDER) as folder:
         problem = _run_mpflash(folder, wanted, version)
         got = [_got(board, Path(folder), version, problem) for board in wanted]

@@ -15,6 +15,7 @@ from host_tools.config.boards import PSRAM_BYTES, USUAL_HEAP_BYTES, Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.device import firmware_image
 from host_tools.device.repl import Repl
+from host_tools.files import make_folder, write_whole
 
 FOLDER = "symbols"  # beside cluster.toml, with the other records of deployments
 # A heap grows a second time only if ESP-IDF keeps this much. A node on an ESP32 works with 34 KB;
@@ -90,8 +91,8 @@ def save(described: Cluster, member: Member, measured: Measured) -> None:
     if measured == _assumed(described, member):
         file.unlink(missing_ok=True)
     else:
-        file.parent.mkdir(exist_ok=True)
-        file.write_text(json.dumps(asdict(measured)), encoding="utf-8")
+        make_folder(file.parent)
+        write_whole(file, json.dumps(asdict(measured)).encode())
 
 
 def load(described: Cluster, member: Member, kind: Board | None = None) -> Measured:

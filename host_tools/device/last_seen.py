@@ -8,6 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from host_tools.device import usb
+from host_tools.files import make_folder, write_whole
 
 FOLDER = "symbols"  # It also has the other records that belong to one computer.
 MAX_BYTES = 512
@@ -16,8 +17,8 @@ MAX_BYTES = 512
 def save(project: Path, mac: str, port: str) -> None:
     if (identity := usb.identity(port)) and identity != load(project, mac):
         with suppress(OSError):
-            (project / FOLDER).mkdir(exist_ok=True)
-            _file(project, mac).write_bytes(identity.encode(errors="replace"))
+            make_folder(project / FOLDER)
+            write_whole(_file(project, mac), identity.encode(errors="replace"))
 
 
 def load(project: Path, mac: str) -> str:

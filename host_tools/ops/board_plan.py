@@ -14,6 +14,7 @@ from host_tools.client.status import Status
 from host_tools.config.boards import Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.device import heaps
+from host_tools.files import make_folder, write_whole
 from host_tools.ops import board_setup
 from host_tools.raftlib import kv, limits
 from host_tools.toolchain import building, symbols
@@ -120,8 +121,8 @@ def note_reported(
 
 def save(folder: Path, node: int, kept: Kept) -> None:
     with suppress(OSError):  # The node reports its capacity again.
-        _file(folder, node).parent.mkdir(exist_ok=True)
-        _file(folder, node).write_text(json.dumps(asdict(kept)), encoding="utf-8")
+        make_folder(_file(folder, node).parent)
+        write_whole(_file(folder, node), json.dumps(asdict(kept)).encode())
 
 
 def load(folder: Path, node: int) -> Kept | None:

@@ -6,8 +6,13 @@ from pathlib import Path
 
 PINS = 26, 4, 2  # for the relay, if they are free: most boards have them on a header
 FILES = "apps/pump.py", "test_pump.py"
-# What raftctl writes that is secret, or that belongs to one computer
-IGNORED = "secrets.toml", "/credentials/", "/backup/", "/state/", "/symbols/", "__pycache__/"
+IGNORED = (
+    # What raftctl writes that is secret, or that belongs to one computer
+    "secrets.toml", "/credentials/", "/backup/", "/state/", "/symbols/", "__pycache__/",
+    "raft-node.json", "raft-client.json",
+    # The names that the manual suggests for keys, exports, recordings and logs
+    "raft.key", "keys.json", "saved.json", "run.html", "raft-log-*/",
+)  # fmt: skip
 
 
 def existing(folder: Path) -> list[Path]:

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from host_tools.device.log_parser import Item
-from host_tools.files import write_whole
+from host_tools.files import make_folder, write_whole
 from host_tools.toolchain.linker.origins import Origin
 from host_tools.toolchain.linker.passes import error_codes
 
@@ -182,7 +182,7 @@ def _read(folder: Path, node: int) -> dict[str, Any]:
 def _write(folder: Path, node: int, content: Mapping[str, Any]) -> None:
     file = _file(folder, node)
     with suppress(OSError):  # the board runs without
-        file.parent.mkdir(exist_ok=True)
+        make_folder(file.parent)
         write_whole(file, json.dumps(content, indent=1).encode())
 
 

@@ -22,6 +22,7 @@ from host_tools.client.overview import leader_of
 from host_tools.device import app_failures, event_words, healing, ports
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.probe import ENTER
+from host_tools.files import append, make_folder
 from host_tools.local.elections import Elections
 from host_tools.raftlib import ROLES
 from host_tools.toolchain import symbols
@@ -373,7 +374,7 @@ class Logs:
         """Raises LogError."""
         self._folder = folder
         with self._explained():
-            folder.mkdir(parents=True, exist_ok=True)
+            make_folder(folder)
 
     def write(self, items: list[Item]) -> None:
         """Raises LogError."""
@@ -386,8 +387,7 @@ class Logs:
         with self._explained():
             for name, text in texts.items():
                 file_name = compat.file_name(re.sub(r"[^\w.-]", "_", name) + ".log")
-                with open(self._folder / file_name, "ab") as file:
-                    file.write(text)
+                append(self._folder / file_name, bytes(text))
 
     @contextmanager
     def _explained(self) -> Iterator[None]:

@@ -18,7 +18,7 @@ from host_tools.cli.options import (
 from host_tools.client.status import parsed
 from host_tools.config import export_file
 from host_tools.config.export_file import Contents
-from host_tools.files import write_whole
+from host_tools.files import restrict, write_output
 from host_tools.ops import fencing, foundings, pauses
 from host_tools.ops.restore import Import, Step, exported, named, shown
 
@@ -70,10 +70,11 @@ def save(contents: Contents, output: str) -> None:
     """Write an export file. Raises Failure."""
     data = export_file.dumps(contents)
     if output == STDOUT:
+        restrict(sys.stdout)  # A shell creates the file of `> keys.json` for all to read.
         click.echo(data, nl=False)
     else:
         try:
-            _write(Path(output), data)
+            write_output(Path(output), data)
         except OSError as e:
             raise Failure(f"{output} can't be written: {e.strerror}", NOT_POSSIBLE) from e
 
@@ -83,14 +84,6 @@ def _has_keys(path: Path) -> bool:
         return path.is_file() and bool(_load(str(path)).entries)
     except (Failure, export_file.ExportFileError):
         return False
-
-
-def _write(path: Path, data: bytes) -> None:
-    """Write all of it, or leave an earlier file as it is."""
-    if path.exists() and not path.is_file():  # a pipe or a device
-        path.write_bytes(data)
-    else:
-        write_whole(path.resolve(), data)
 
 
 @click.command("import")

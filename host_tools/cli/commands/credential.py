@@ -9,6 +9,7 @@ import click
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, tell_openness
 from host_tools.config import cluster, edit, keys, secrets_file
 from host_tools.config.secrets_file import Secrets
+from host_tools.files import make_folder, write_whole
 from host_tools.raftlib import access
 
 FOLDER = "credentials"
@@ -49,12 +50,12 @@ def credential(name: str, cluster_file: Path, role: str, micropython: bool) -> N
     folder = cluster_file.parent / FOLDER / name
     one = keys.issued(described, name, role)
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        make_folder(folder)
         edit.copy_without_apps(cluster_file, folder / cluster.DEFAULT_FILE)
         secrets_file.save(folder / secrets_file.FILE, Secrets(credential=one))
         if micropython:
             config = described.client_config(keys.for_micropython(one))
-            secrets_file.write(folder / JSON_FILE, json.dumps(config, ensure_ascii=False).encode())
+            write_whole(folder / JSON_FILE, json.dumps(config, ensure_ascii=False).encode())
     except OSError as e:
         raise Failure(f"{e.filename} can't be written: {e.strerror}", NOT_POSSIBLE) from e
     files = JSON_FILE if micropython else "both files"

@@ -19,6 +19,7 @@ from host_tools.config import cluster as cluster_module
 from host_tools.config import keys
 from host_tools.config.cluster import Cluster
 from host_tools.device import search
+from host_tools.files import write_output
 from host_tools.local import launcher, twin
 from host_tools.local.twin import Twin
 
@@ -173,4 +174,4 @@ async def show(
             await asyncio.to_thread(webbrowser.open, pages.address)
         await ended.wait()
         if record:
-            record.write_text(page.made(cluster.name, pages.stage.history.packed()), "utf-8")
+            write_output(record, page.made(cluster.name, pages.stage.history.packed()).encode())

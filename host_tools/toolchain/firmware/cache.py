@@ -22,7 +22,7 @@ import platformdirs
 
 from host_tools import compat, syntax
 from host_tools.config.target import Target
-from host_tools.files import write_whole
+from host_tools.files import make_folder, write_whole
 from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.toolchain.firmware import linked_firmware
 from host_tools.toolchain.firmware.features import Features
@@ -77,7 +77,7 @@ def _folder() -> Path:
 def _lock(folder: Path, stack: ExitStack) -> bool:
     """Lock the folder until the stack closes, if possible. Returns False if it is in use."""
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        make_folder(folder)
         stack.callback(compat.unlock_folder, compat.lock_folder(folder))
     except OSError as e:
         return not isinstance(e, BlockingIOError)
@@ -100,7 +100,7 @@ def _inputs() -> str:
             digests += file.relative_to(folder).as_posix(), known.get(own, own)
     if len(known) > count:
         with suppress(OSError):
-            memo.parent.mkdir(parents=True, exist_ok=True)
+            make_folder(memo.parent)
             write_whole(memo, json.dumps(list(known.items())[-MAX_DIGESTS:]).encode())
     return _digest(repr(digests).encode())
 
@@ -139,7 +139,7 @@ def _save(file: Path, made: Firmware) -> None:
     with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
         for path, data in {INDEX: json.dumps(index).encode(), **made.files}.items():
             archive.writestr(path, data)
-    file.parent.mkdir(parents=True, exist_ok=True)
+    make_folder(file.parent)
     write_whole(file, packed.getvalue())
     entries = sorted(file.parent.glob("*.zip"), key=lambda entry: entry.stat().st_mtime)
     for old in entries[:-MAX_ENTRIES]:

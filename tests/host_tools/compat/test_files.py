@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.files import write_whole
+from host_tools.files import append, make_folder, write_whole
 
 
 @pytest.fixture
@@ -58,3 +58,24 @@ def test_a_folder_that_cannot_be_synced_is_no_error(
     write_whole(file, b"new")
 
     assert file.read_bytes() == b"new"
+
+
+def test_a_file_that_others_could_read_is_private_once_it_is_added_to(file: Path) -> None:
+    append(file, b" and new")
+
+    assert (stat.S_IMODE(file.stat().st_mode), file.read_bytes()) == (0o600, b"old and new")
+
+
+def test_new_folders_are_private_and_old_ones_keep_their_mode(tmp_path: Path) -> None:
+    tmp_path.chmod(0o755)
+
+    make_folder(tmp_path / "a" / "b")
+
+    folders = tmp_path, tmp_path / "a", tmp_path / "a" / "b"
+    assert [stat.S_IMODE(one.stat().st_mode) for one in folders] == [0o755, 0o700, 0o700]
+
+
+def test_a_name_of_the_greatest_length_can_be_written(tmp_path: Path) -> None:
+    write_whole(tmp_path / ("n" * 255), b"new")
+
+    assert [one.read_bytes() for one in tmp_path.iterdir()] == [b"new"]
