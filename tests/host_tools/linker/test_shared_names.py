@@ -5,6 +5,7 @@ import ast
 import pytest
 
 from host_tools.toolchain import linker
+from tests.host_tools.linker import running
 
 CLASSES = """
 class Lamp:
@@ -51,3 +52,42 @@ print(valve.glow, valve.gush, valve.turn, pump.gush)
 """
 
     same("1 3 4 2", main=CLASSES + made)
+
+
+def lazy_module(result: str) -> str:
+    return f"def first():\n    return {result}\ndef second():\n    return {result} + 1\n"
+
+
+LAZY = {
+    "main": CLASSES
+    + """
+def main():
+    from one import first, second
+    print(first(), second(), lamp.glow, pump.gush)
+    from two import first, second
+    print(first(), second(), [1, 2].count(1), [1, 2].index(2))
+main()
+""",
+    "one": lazy_module("10"),
+    "two": lazy_module("20"),
+}
+
+
+def test_globals_of_different_pieces_share_the_names_of_attributes(tmp_path):
+    said, linked = running.compare(tmp_path, LAZY)
+
+    def defined(module: str) -> set[str]:
+        return {node.name for node in ast.parse(linked.sources[module]).body}
+
+    assert said == "10 11 1 2\n20 21 1 1\n"
+    assert defined("one") == defined("two") and len(defined("one")) == 2
+
+
+def test_an_attribute_gets_the_name_of_a_builtin_that_the_code_uses(tmp_path):
+    fields = "".join(f"        self.field{n} = {n} + size\n" for n in range(20))
+    shown = ", ".join(f"box.field{n}" for n in range(20))
+    source = f"class Box:\n    def __init__(self, size):\n{fields}box = Box(1)\n"
+
+    _, linked = running.compare(tmp_path, {"main": f"{source}print({shown}, isinstance(box, Box))"})
+
+    assert ".isinstance" in linked.sources["main"]

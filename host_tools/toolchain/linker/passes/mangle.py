@@ -9,17 +9,24 @@ import builtins
 import keyword
 from collections import Counter
 from collections.abc import Collection, Container, Iterable, Iterator, Mapping
+from functools import partial
 
 from host_tools.toolchain.linker import origins
 from host_tools.toolchain.linker.candidates import called_by_position
 from host_tools.toolchain.linker.passes import private_names
 from host_tools.toolchain.linker.passes.dead_code import ASKING, CHANGING, asked_by_text, texts
-from host_tools.toolchain.linker.program import Program
+from host_tools.toolchain.linker.program import Piece, Program
 from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import walk
 
 ARGUMENTS = 16  # names for arguments, which all functions share
-BUILTINS = frozenset(("bytearray", "int", "len", "max", "memoryview", "min", "sorted", "type"))
+BUILTINS = frozenset(
+    (
+        "Exception", "MemoryError", "OSError", "RuntimeError", "ValueError", "abs", "bool",
+        "bytearray", "getattr", "hasattr", "int", "isinstance", "len", "max", "memoryview", "min",
+        "sorted", "str", "type",
+    )
+)  # fmt: skip
 
 # What MicroPython itself asks objects of any class for (py/runtime.c, py/stream.c, extmod/asyncio)
 ASKED_FOR = frozenset(
@@ -85,14 +92,8 @@ class Names:
         self.globals: dict[str, str] = {}
         shared = [name for name in new.values() if name not in BUILTINS]
         self.arguments, shared = shared[:ARGUMENTS], shared[ARGUMENTS:]
-        # Frequent globals get the names of frequent attributes, which take one byte in any case.
-        uses: Counter[str] = Counter()
-        for name, count in found.attributes.items():
-            uses[self.attributes[name]] += count
         unusable = found.variables() | self.keywords | {*dir(builtins), *reserved, "const"}
         usable = {*shared, *(name for name in rom - unusable if name.islower() and name[0] != "_")}
-        usable -= set(self.arguments)
-        again = (name for name, _ in uses.most_common() if name in usable)
         told = exceptions(program)  # which people read
         for symbol, _ in found.globals.most_common():
             module, _, name = symbol.partition(":")
@@ -100,27 +101,33 @@ class Names:
                 self.globals[symbol] = name
             elif module in program.objects:
                 self.globals[symbol] = self.attributes.get(name) or next(free)
-            else:
-                is_alone = symbol in found.in_classes
-                self.globals[symbol] = next(free) if is_alone else next(again, "") or next(free)
-        for piece in program.pieces:
-            if piece.is_lazy:
-                own = _Found(program, piece.modules)
-                private = [
-                    symbol for symbol, count in own.globals.items()
-                    if count == found.globals[symbol] and symbol not in public
-                    and symbol not in told and symbol not in found.in_classes
-                ]  # fmt: skip
-                self._reuse_names(own, private, usable)
+            elif symbol in found.in_classes:
+                self.globals[symbol] = next(free)
+        self._name_globals(found, usable - set(self.arguments), free)
 
-    def _reuse_names(self, piece: "_Found", private: Iterable[str], usable: set[str]) -> None:
-        """Name a piece's private globals like attributes that it uses, so its table is shorter."""
-        names = {self.attributes[name] for name in piece.attributes} & usable
-        spare = sorted(names - {self.globals[symbol] for symbol in piece.globals})
-        for symbol in private:
-            module, _, name = symbol.partition(":")
-            if spare and not (module in self._program.objects and name in self.attributes):
-                self.globals[symbol] = spare.pop()
+    def _name_globals(self, found: "_Found", usable: set[str], free: Iterator[str]) -> None:
+        """Name the remaining globals like the attributes that their pieces use most.
+
+        Such a name takes no further place in a piece's table, and often one byte instead of two.
+        Two globals may have one name unless a piece has both among its own globals.
+        """
+        pieces = [_Piece(self._program, piece, self.attributes) for piece in self._program.pieces]
+        for piece in pieces:
+            piece.taken = {self.globals[symbol] for symbol in piece.bound & self.globals.keys()}
+        resident = sum((piece.globals for piece in pieces if not piece.is_lazy), Counter[str]())
+        waiting = [symbol for symbol in found.globals if symbol not in self.globals]
+        for symbol in sorted(waiting, key=lambda one: (-resident[one], -found.globals[one])):
+            users = [piece for piece in pieces if symbol in piece.globals]
+            owners = [piece for piece in users if symbol in piece.bound]
+            names = usable & set().union(*(piece.uses for piece in users))
+            names = names.difference(*(piece.taken for piece in owners))
+            name = max(sorted(names), key=partial(_worth, users), default="") or next(free)
+            self.globals[symbol] = name
+            usable.add(name)
+            for piece in users:
+                piece.uses[name] += piece.globals[symbol]
+            for piece in owners:
+                piece.taken.add(name)
 
     def _argument(self, place: int) -> str:
         """Of more arguments than `ARGUMENTS` in functions within functions, each has a new one."""
@@ -143,6 +150,30 @@ class Names:
         return name
 
 
+class _Piece:
+    """globals: how often it names each. bound: those that it doesn't only import into a variable.
+
+    uses: how often it has each new name. taken: the new names of `bound`.
+    """
+
+    def __init__(self, program: Program, piece: Piece, attributes: Mapping[str, str]) -> None:
+        found = _Found(program, piece.modules)
+        self.is_lazy = piece.is_lazy
+        self.globals = found.globals
+        self.bound = set(found.globals - found.imported)
+        self.taken: set[str] = set()
+        self.uses: Counter[str] = Counter()
+        for name, count in found.attributes.items():
+            self.uses[attributes[name]] += count
+
+
+def _worth(pieces: Iterable[_Piece], name: str) -> tuple[int, int, int, int]:
+    """Of giving that name to a global of these pieces. Those that stay in the heap count first."""
+    resident = [piece.uses[name] for piece in pieces if not piece.is_lazy]
+    lazy = [piece.uses[name] for piece in pieces if piece.is_lazy]
+    return sum(map(bool, resident)), min(resident, default=0), sum(map(bool, lazy)), sum(lazy)
+
+
 class _Found:
     """What a program names, and how often. modules: only these."""
 
@@ -151,6 +182,7 @@ class _Found:
         self.attributes: Counter[str] = Counter()
         self.own: set[str] = set()  # of these, what its own objects have
         self.globals: Counter[str] = Counter()
+        self.imported: Counter[str] = Counter()  # of these, under another name
         self.keywords: set[str] = set()
         self.in_classes: set[str] = set()  # globals and arguments that a class body reads
         self._others: set[str] = set()
@@ -177,6 +209,8 @@ class _Found:
             self._name(node.name)
             if isinstance(node, ast.alias) and node.asname:
                 self._name(node.asname)
+                if ":" in node.name:
+                    self.imported[self._program.symbol(node.name)] += 1
         elif isinstance(node, ast.ExceptHandler) and node.name:
             self._name(node.name)
         elif isinstance(node, ast.Constant) and isinstance(node.value, str):
