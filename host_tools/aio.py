@@ -138,9 +138,9 @@ class AsyncClient(HasExchange):
 
     async def lock(self, key: str | bytes, owner: str | bytes, ttl_s: int) -> tuple[int, int]:
         result = await self._write(
-            key, requests.lock(as_bytes(key), as_bytes(owner), operations.whole(ttl_s))
+            key, requests.lease(as_bytes(key), as_bytes(owner), operations.whole(ttl_s))
         )
-        number, seconds = requests.lock_result(result)
+        number, seconds = requests.lease_result(result)
         return number, seconds
 
     async def unlock(self, key: str | bytes, owner: str | bytes) -> bool:

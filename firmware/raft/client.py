@@ -89,13 +89,13 @@ class Client:
         return requests.add_result(await self.command(requests.add(key, delta), wait))
 
     async def lock(self, key, owner, ttl_s):
-        """Take the lock `key` for `ttl_s` seconds of the cluster's time, or keep it for longer.
+        """Take the lock `key` for at least `ttl_s` seconds, or keep it for longer.
 
         (fencing number, ttl_s), or (0, seconds until it is free) if another owner has it.
         owner: at most 32 bytes, no one else's, not even one's own before a restart. Raises
         ValueError if the value is no lock (counters.py).
         """
-        return requests.lock_result(await self.command(requests.lock(key, owner, ttl_s)))
+        return requests.lease_result(await self.command(requests.lease(key, owner, ttl_s)))
 
     async def unlock(self, key, owner):
         """Give the lock `key` back; whether it was the owner's."""

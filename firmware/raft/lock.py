@@ -20,7 +20,7 @@ class Lock:
     """For `async with`, which waits while another task holds it. It may be used again, and by
     several tasks.
 
-    ttl_s: how long it stays taken when its holder dies (2 to 3,600). When it can't be kept, the
+    ttl_s: the longest that it stays taken when its holder dies (2 to 3,600). If it is lost, the
     task that holds it is cancelled, and LockLost comes out of the `async with`: before it can be
     another's, unless the task stands still, or a board's clock is off by more than 5 %. Raises
     ValueError. number: the fencing number of its latest taking.

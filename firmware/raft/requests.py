@@ -116,10 +116,18 @@ def add(key, delta):
 
 
 def lock(key, owner, ttl_s):
-    """Take the lock `key` for `ttl_s` seconds, or keep it as its `owner` (bytes)."""
+    """Take the lock `key`, or keep it as its `owner` (bytes), for at most `ttl_s` seconds."""
     if not 1 <= ttl_s <= MAX_TTL_S:
         raise ValueError("a lock is held for 1 to %d s, not %d" % (MAX_TTL_S, ttl_s))
     return _command(LOCK, key) + _owner(owner) + struct.pack("<H", ttl_s)
+
+
+def lease(key: bytes, owner: bytes, ttl_s: int) -> bytes:
+    """As `lock`, but for at least `ttl_s` seconds: the cluster's second may be nearly over.
+
+    The extra second is in the command, so replicas of every version apply it alike.
+    """
+    return lock(key, owner, ttl_s + (0 < ttl_s < MAX_TTL_S))
 
 
 def unlock(key, owner):
@@ -143,6 +151,12 @@ def lock_result(result):
     if result == BROKEN:
         raise ValueError("the value there is not a lock")
     return struct.unpack("<II", result)
+
+
+def lease_result(result: bytes) -> tuple:
+    """As `lock_result`, but a holder is told only the seconds that are certain."""
+    number, seconds = lock_result(result)
+    return number, seconds - (number > 0)
 
 
 def read(query, how=messages.ANY):

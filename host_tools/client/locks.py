@@ -7,7 +7,7 @@ from host_tools.client.protocol import Exchange
 from host_tools.client.sync import Client
 from host_tools.raftlib import hold_format, kv, listing, messages, requests
 
-DELETER, DELETER_TTL_S = b"raftctl-delete", 2
+DELETER, DELETER_TTL_S = b"raftctl-delete", 1
 
 
 def marked(client: Client, prefix: bytes) -> set[bytes]:

@@ -103,16 +103,16 @@ class Client(Asking):
         return sum_
 
     def lock(self, key: str | bytes, owner: str | bytes, ttl_s: int) -> tuple[int, int]:
-        """Take the lock `key` for `ttl_s` seconds of the cluster's time, or keep it for longer.
+        """Take the lock `key` for at least `ttl_s` seconds, or keep it for longer.
 
         (fencing number, ttl_s), or (0, seconds until it is free) if another owner has it.
         `owner` (at most 32 bytes) should be no one else's, not even one's own before a restart.
         Raises ValueError if the value at `key` is no lock.
         """
         result = self._write(
-            key, requests.lock(as_bytes(key), as_bytes(owner), operations.whole(ttl_s))
+            key, requests.lease(as_bytes(key), as_bytes(owner), operations.whole(ttl_s))
         )
-        number, seconds = requests.lock_result(result)
+        number, seconds = requests.lease_result(result)
         return number, seconds
 
     def unlock(self, key: str | bytes, owner: str | bytes) -> bool:

@@ -44,6 +44,7 @@ class LockedCommand:
         self._client = client
         self._name = name
         self._ttl_s = ttl_s
+        self._certain_s = ttl_s - 1  # The TTL bounds a takeover, and a lock may last 1 s longer.
         self._report = report
         self._owner = os.fsencode(f"{socket.gethostname()}-")[:20] + secrets.token_hex(6).encode()
         self._number = 0
@@ -60,7 +61,7 @@ class LockedCommand:
 
     def _request(self) -> tuple[int, int]:
         sent_at = compat.clock()
-        number, seconds = self._client.lock(self._name, self._owner, self._ttl_s)
+        number, seconds = self._client.lock(self._name, self._owner, self._certain_s)
         if number:
             self._renewed_at = sent_at
         return number, seconds
@@ -69,8 +70,7 @@ class LockedCommand:
         return self._renewed_at + self._ttl_s / RENEWALS - compat.clock()
 
     def _deadlines(self) -> tuple[float, float]:
-        # Cluster time is in whole seconds, so the lock may expire a second early.
-        kill_at = self._renewed_at + (self._ttl_s - 1) * (1 - CLOCK_SHARE) - KILL_S
+        kill_at = self._renewed_at + self._certain_s * (1 - CLOCK_SHARE) - KILL_S
         return kill_at - min(self._ttl_s * GRACE_SHARE, MAX_GRACE_S), kill_at
 
     def _acquire(self, give_up_at: float) -> None:

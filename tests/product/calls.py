@@ -149,8 +149,7 @@ class Caller:
     def _may_expire(self, call, ttl_s):
         if ttl_s is None:
             return
-        # A lock counts whole seconds, and so may end a second early; a key never does.
-        earliest = call.called + (ttl_s - (call.kind == LOCK)) / (1 + MOST_SKEW) - 0.002
+        earliest = call.called + ttl_s / (1 + MOST_SKEW) - 0.002
         place = self._history.may_expire(call.key, call.arguments[0], earliest)
         if call.kind == LOCK:
             self._lock_expiries.append(place)

@@ -76,7 +76,8 @@ class Client:
 
     def lock(self, key: "str | bytes", owner: "str | bytes", ttl_s: int) -> "tuple[int, int]":
         """Take or renew a lock: (fencing number, ttl_s), or (0, seconds until it is free)."""
-        return requests.lock_result(self.command(requests.lock(_bytes(key), _bytes(owner), ttl_s)))
+        command = requests.lease(_bytes(key), _bytes(owner), ttl_s)
+        return requests.lease_result(self.command(command))
 
     def unlock(self, key: "str | bytes", owner: "str | bytes") -> bool:
         """Whether `owner` held the lock."""

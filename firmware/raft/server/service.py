@@ -81,7 +81,8 @@ class Service:
     def __init__(self, node: "Node", endpoint: "Endpoint", session_s: int = SESSION_S) -> None:
         self.node = node
         self._core = node.core
-        self.session_s = session_s  # that sessions live unused, unless there are many
+        # That sessions live unused, unless there are many. The second of a use may be nearly over.
+        self.session_s = session_s + 1
         self._sessions = node.sessions
         self._gate = node.gate
         self.endpoint = endpoint
