@@ -15,11 +15,13 @@ import asyncio
 from raft import requests
 from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import (
+    DONE,
     HEADER_BYTES,
     NO_EFFECT,
     STAMP_BYTES,
     command,
     entry,
+    had_no_effect,
     head_of,
 )
 from raft.interpreter import IS_CLIENT, MAY_DECLARE, SMALL_HEAP, sleep_ms, ticks_diff, ticks_ms
@@ -47,7 +49,7 @@ class Client:
     time. A call of several requests gives each the same `began`, which it has from `opened`.
 
     With `wait`, a call outlasts any outage. It then raises NotCommitted only if it is refused, and
-    Unknown only if the cluster has dropped the session while a copy of the command was under way.
+    Unknown only if the cluster has dropped the session during an outage that the call has met.
 
     session: the one for its commands, 0: not opened yet. number: of its last command. used: when it
     last was, in ticks. in_doubt: whether that command may have an effect yet.
@@ -232,14 +234,21 @@ class Client:
                 due_ms = passed_ms + min(passed_ms + RESEND_MS, MAX_RESEND_MS)
             if is_whole and data:
                 result = sessions.known_result(head_of(data))
-                if result:
+                is_ended = not (result or sessions.is_alive(self.session))
+                if is_ended:
+                    from raft.server.crowd import outcome
+
+                    result = outcome(node, head_of(data), 0)
+                if result and result[0] == DONE:
                     self.in_doubt = False
                     self.used = first_began
                     if result[1:] == BROKEN and data[STAMP_BYTES + HEADER_BYTES :] == NO_EFFECT:
                         raise NotCommitted(FULL)
                     return result[1:]
-                if not sessions.is_alive(self.session):
-                    break
+                if is_ended:
+                    if not had_no_effect(result, abs(ticks_diff(ticks_ms(), first_began))):
+                        break
+                    data = None
             pause_ms = max(LISTEN_MS, min(due_ms, self.timeout_ms) - passed_ms)
             await sleep_in(node.service.sleepers, pause_ms)
             passed_ms = ticks_diff(ticks_ms(), began)

@@ -38,6 +38,8 @@ WINDOW_BYTES = SMALL_WINDOW_BYTES if SMALL_HEAP else 1536
 
 MAX_SESSIONS = 128  # the least recently used ends for a new one
 SMALL_SESSIONS = 18  # then idle ones end early; twice as many may be active
+MAX_ENDED = 16384  # sessions that may end within ENDED_S; a large heap remembers them so long
+ENDED_S = 20
 MAX_WAITING = 6 if SMALL_HEAP else 128  # commands, and reads, that wait at one time
 MAX_WAITING_BYTES = 2048 if SMALL_HEAP else 8192  # of such commands and queries
 MAX_WATCHERS = 4 if SMALL_HEAP else 16

@@ -7,6 +7,7 @@ under way at a time.
 # mypy: allow-untyped-calls
 
 import struct
+import time
 
 from host_tools.client.pending import (
     NO_EFFECT,
@@ -52,23 +53,36 @@ class Session:
                 yield from self._open(asks, deadline)
             self._number += 1  # never used again: a copy may still be on its way
             data = sessions.command(self.id, self._number, payload)
+            sent_at, slept_s = asks.now(), _slept_s()
+            result, was_repeated = yield from self._send(asks, data, deadline)
+            self.in_doubt = False
+            if result[0] == sessions.DONE:
+                self._used = began
+                return bytes(result[1:])
+            # The session has made room for others. The command gets another one, unless an earlier
+            # copy may have come before that.
+            self.id = 0
+            asks.busy += 1
+            passed_s = asks.now() - sent_at + max(0, _slept_s() - slept_s)
+            if was_repeated and not sessions.had_no_effect(result, int(1000 * passed_s)):
+                raise Unknown(f"the client's session expired meanwhile; {OPEN_OUTCOME}")
+
+    def _send(self, asks: Exchange, data: bytes, deadline: float) -> Steps[tuple[bytes, bool]]:
+        """The result, and whether it may be that of a later copy than the first."""
+        was_repeated = False
+        for _ in range(sessions.EXPIRED_TRIES):
             request = Request(messages.WRITE, data, deadline)
+            request.in_doubt = was_repeated
             try:
                 result = yield request
             finally:  # also if whoever waits for it gives up
                 self.in_doubt = self.in_doubt or request.may_have_effect()
             if result is None:
                 raise asks.failure(request)
-            self.in_doubt = False
-            if result[0] == sessions.DONE:
-                self._used = began
-                return bytes(result[1:])
-            # The session has made room for others. A command sent but once has had no effect
-            # and is given another session; an earlier copy may have come before that.
-            self.id = 0
-            asks.busy += 1
-            if request.in_doubt or request.copies > 1:
-                raise Unknown(f"the client's session expired meanwhile; {OPEN_OUTCOME}")
+            was_repeated = request.in_doubt or request.copies > 1
+            if not was_repeated or result != bytes((sessions.EXPIRED,)):
+                break
+        return result, was_repeated
 
     def _open(self, asks: Exchange, deadline: float) -> Steps[None]:
         # If whoever waits for it gives up, the next command has the session: nodes keep few.
@@ -84,3 +98,8 @@ class Session:
         self._used = request.asked_at
         self.id, self.life_s = struct.unpack_from("<II", result, 1)
         self._number = 0
+
+
+def _slept_s() -> float:
+    """Grows while the computer is suspended, when its monotonic clock stands still."""
+    return time.time() - time.monotonic()

@@ -31,7 +31,10 @@ nodes forget the same sessions at the same index, be their clocks and configurat
 import struct
 
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP
-from raft.limits import MAX_SESSIONS, SMALL_SESSIONS
+from raft.limits import MAX_SESSIONS, MAX_WAITING, SMALL_SESSIONS
+
+if HAS_PSRAM:
+    from raft.fsm.ended import Ended
 
 STAMP_BYTES = 4
 HEADER_BYTES = 8  # of what a client sends, before the machine's part
@@ -49,7 +52,9 @@ _KNOWN_BYTES = 14  # of what is known of a session, without the result
 
 # First byte of every result
 DONE = 0  # what follows is the machine's result, or the new session: u32 number, u32 life in s
-EXPIRED = 1  # the session is not, or no longer, known: this copy had no effect
+EXPIRED = 1  # the session is not, or no longer, known: this copy had no effect. See had_no_effect.
+# A leader says more than EXPIRED once the session has left the table, which may take two entries.
+EXPIRED_TRIES = 3
 _DONE = bytes((DONE,))
 _EXPIRED = bytes((EXPIRED,))
 
@@ -76,6 +81,15 @@ def entry(stamp, command, session_s=SESSION_S, credential=0):
     if command[:4] != OPEN[:4]:
         return data
     return data + struct.pack("<IH", session_s, credential)
+
+
+def had_no_effect(result: bytes, passed_ms: int) -> bool:
+    """Whether no copy was applied of a command with that result, first sent so long ago.
+
+    Behind EXPIRED may stand for how many seconds the session has applied nothing (server/crowd.py).
+    One of them may be incomplete, and a tenth is left to clocks that differ.
+    """
+    return len(result) > 1 and passed_ms < 900 * (result[1] - 1)
 
 
 def restamped(data, stamp):
@@ -125,6 +139,7 @@ class Sessions:
         self.wanted = {}  # the head of a command that opens one for this node's app -> its id, or 0
         if HAS_PSRAM:
             self.many = MANY_SESSIONS  # fewer while a member has a small heap (admission.py)
+            self.ended = Ended(0)
 
     def apply(self, index, data):
         """Apply the command in the `data` of the log entry `index`; returns the result (bytes)."""
@@ -205,6 +220,12 @@ class Sessions:
         # Half its life: the cluster's time may run faster, and stands still without commands.
         return 0 <= unused_ms < self._life * 500
 
+    def is_usual(self, head: bytes) -> bool:
+        """Whether a leader can log the command with that head without asking server/crowd.py."""
+        if head == OPEN:
+            return len(self._sessions) < MAX_OWN_SESSIONS - MAX_WAITING
+        return self.is_alive(struct.unpack_from("<I", head, 0)[0])
+
     def known_result(self, command):
         """The result of a client's `command` if it was applied, and nothing came after it."""
         session, number = struct.unpack_from("<II", command, 0)
@@ -242,6 +263,8 @@ class Sessions:
         return struct.pack("<BII", DONE, session, self._life)
 
     def _forget(self, known):
+        if HAS_PSRAM:
+            self.ended.add(struct.unpack_from(">I", known, 4)[0], known, self.time)
         del self._sessions[struct.unpack_from(">I", known, 4)[0]]
 
     # Snapshots: the sessions; a chunk of time and life, which ends them; what the machine gives
@@ -273,6 +296,8 @@ class Sessions:
         else:
             self.time, self._life = struct.unpack("<II", chunk)
             self._restores_sessions = False
+            if HAS_PSRAM:
+                self.ended = Ended(self.time)
 
 
 def _known(time, session, number, credential):

@@ -388,6 +388,11 @@ class Service:
         result = self._sessions.known_result(head)
         if result is not None:
             return self.reply(request, messages.OK, result)
+        if not self._sessions.is_usual(head):
+            from raft.server.crowd import is_served
+
+            if is_served(self, request, head):
+                return
         try:
             now = leading.cluster_time.now()
             life = self._sessions.life(now, self.session_s) if data == OPEN else 1
