@@ -19,16 +19,18 @@ from host_tools.client.pending import (
     Unknown,
 )
 from host_tools.client.protocol import Exchange
-from host_tools.raftlib import messages, sessions
+from host_tools.raftlib import admin, messages, sessions
 
 
 class Session:
     """id: by which nodes know it; 0: not opened yet. life_s: for how long, unused.
 
     in_doubt: its last command may have an effect yet, until a later one is done.
+    is_restoring: a full store takes its commands too; that needs the role admin.
     """
 
     def __init__(self) -> None:
+        self.is_restoring = False
         self._start(0)
 
     def _start(self, renewals: int) -> None:
@@ -69,9 +71,11 @@ class Session:
 
     def _send(self, asks: Exchange, data: bytes, deadline: float) -> Steps[tuple[bytes, bool]]:
         """The result, and whether it may be that of a later copy than the first."""
-        was_repeated = False
+        kind, was_repeated = messages.WRITE, False
+        if self.is_restoring:
+            kind, data = messages.ADMIN, bytes((admin.RESTORE,)) + data
         for _ in range(sessions.EXPIRED_TRIES):
-            request = Request(messages.WRITE, data, deadline)
+            request = Request(kind, data, deadline)
             request.in_doubt = was_repeated
             try:
                 result = yield request

@@ -1,5 +1,6 @@
 """Reads an export; and imports one: compares it with the cluster, and writes the differences."""
 
+import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 
@@ -15,6 +16,11 @@ from host_tools.raftlib import expiry, kv
 
 MAX_NAMED = 8  # keys in one message
 CAS_ATTEMPTS = 50
+# A store may be over its capacity (raft/kv.py), and so may the import of an export: by the slack
+# that every node holds, or by the digits that numbers have gained and a little for other growth.
+SLACK_BYTES = kv.SLACK_BYTES - kv.LOCKS_BYTES
+BESIDE_DIGITS_BYTES = 2 * kv.SETTINGS_BYTES
+NUMBER = re.compile(rb"-?\d{1,19}")
 
 
 def exported(client: Client, prefix: bytes) -> Contents:
@@ -35,7 +41,7 @@ def _without_internal(entries: dict[bytes, Entry]) -> dict[bytes, Entry]:
 
 
 def _as_declared(client: Client, entries: dict[bytes, Entry]) -> dict[bytes, Entry]:
-    """With the values of settings read by their types. Raises Refused."""
+    """With the values of settings read by their types. Raises Refused for a new misfit."""
     if not any(map(settings.is_setting, entries)):
         return entries
     declared, problems = client._run(settings.in_force(client._asks)), []
@@ -44,7 +50,8 @@ def _as_declared(client: Client, entries: dict[bytes, Entry]) -> dict[bytes, Ent
             value = settings.entered(declared, key, entries[key].value)
             entries[key] = replace(entries[key], value=value)
         except ValueError as e:
-            problems.append(str(e))
+            if client.get(key) != entries[key].value:
+                problems.append(str(e))
     if problems:
         raise Refused(f"{'; '.join(problems[:MAX_NAMED])}. Nothing was changed: correct the file")
     return entries
@@ -100,6 +107,8 @@ class Import:
         if prune and not (self._entries or contents.prefix or force):
             raise Refused("the file has no keys, so --prune would delete all: add --force for that")
         self._ttls = client.ttls(b"")
+        self._is_export = contents.is_export
+        self._exceeds_capacity = False
         self._refuse_far_too_much()
         live = self._read(contents.prefix if prune else None)
         marks = marked(client, b"")
@@ -126,6 +135,13 @@ class Import:
 
     def apply(self, step: Step) -> None:
         """Raises Refused, NotCommitted, Unknown."""
+        self._client._session.is_restoring = self._exceeds_capacity
+        try:
+            self._write(step)
+        finally:
+            self._client._session.is_restoring = False
+
+    def _write(self, step: Step) -> None:
         client, key = self._client, step.key
         if key in self.pauses:
             pauses.restore(client, key, self.pauses[key])
@@ -230,7 +246,7 @@ class Import:
         """Before each key is read: a large file would take minutes to be refused otherwise."""
         needed = sum(_size(key, entry) for key, entry in self._entries.items())
         usage = usage_of(self._client.statuses([self._client.leader]))
-        if usage and needed > 2 * (usage.ram + usage.flash):
+        if usage and needed > 2 * (usage.ram + usage.flash) + SLACK_BYTES:
             raise _too_much(needed, usage.ram + usage.flash)
 
     def _check_room(self) -> None:
@@ -243,7 +259,7 @@ class Import:
         if not (usage := usage_of(statuses)):
             return  # The leader checks each write too.
         used, outside = usage.used, usage.outside
-        needed = limit = 0
+        needed = limit = excess = 0
         deadlines = len(self._ttls)
         for step in self.steps:
             had_code = deadlines > 0
@@ -260,8 +276,18 @@ class Import:
             if more > gain and wanted - granted > needed - limit:
                 needed, limit = wanted, granted
             used += step.growth + code
-        if needed > limit:
+            if more > gain:
+                excess = max(excess, used - usage.ram - min(outside, usage.flash))
+        self._exceeds_capacity = needed > limit
+        if self._exceeds_capacity and not (self._is_export and excess <= self._tolerance()):
             raise _too_much(needed, limit)
+
+    def _tolerance(self) -> int:
+        """The bytes by which a store with these keys may have been over its capacity."""
+        final = self._entries | {step.key: step.new for step in self.steps}
+        values = [_lasting(entry) or b"" for entry in final.values()]
+        digits = sum(len(value) - 1 for value in values if NUMBER.fullmatch(value))
+        return int(max(SLACK_BYTES, digits + BESIDE_DIGITS_BYTES))
 
 
 def _too_much(needed: int, limit: int) -> Refused:

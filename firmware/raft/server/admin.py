@@ -1,4 +1,4 @@
-"""Changes of members and leader, as a client asks for them. Loaded when somebody does.
+"""An administrator's orders, such as changes of members and leader. Loaded when one arrives.
 
 An order, behind the header of a client's ADMIN frame:
 
@@ -11,6 +11,8 @@ An order, behind the header of a client's ADMIN frame:
     UPDATE    u8 6, ...: to a board, of the cluster's owner: see board/ota/update.py
     RESERVE   u8 7, an announcement (table.py) for a node that is about to be added
     COMPACT   u8 8: to any node: write a snapshot, so that a start replays no earlier state
+    RESTORE   u8 9, what a WRITE carries: as that, but a full store takes it too. The sender has
+              checked that every member can hold the result (host_tools/ops/restore.py)
 """
 
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES
@@ -36,6 +38,9 @@ RECOVER = 5
 UPDATE = 6
 RESERVE = 7
 COMPACT = 8
+RESTORE = 9
+
+RESTORE_BYTES = 1 << 24  # more than any file for an import has
 
 
 class Senseless(Exception):
@@ -61,6 +66,8 @@ def serve(service, core, request, order):
     if order == bytes((COMPACT,)):
         service.node.compaction.wanted = service.node.applied
         return service.reply(request, OK)
+    if order[:1] == bytes((RESTORE,)):
+        return _restore(service, request, order[1:])
     if _repeats_recovery(service.node, order):  # The first one is answered when it is applied.
         return core.members_index <= service.node.applied and service.reply(request, OK)
     members = core.members.ids
@@ -84,6 +91,18 @@ def serve(service, core, request, order):
         service.reply(request, BUSY)  # somebody else waits for the same
     else:
         service.wait_for(index, request)
+
+
+def _restore(service: "Service", request: "Request", command: bytes) -> None:
+    kv = service.node.own_kv
+    kv.max_bytes += RESTORE_BYTES
+    try:
+        service._write(request, command)
+    finally:
+        kv.max_bytes -= RESTORE_BYTES
+    if request in service.pending:  # It would be proposed later, as an ordinary write.
+        service.pending.remove(request)
+        service.reply(request, BUSY)
 
 
 def _repeats_recovery(node, order: bytes) -> bool:
