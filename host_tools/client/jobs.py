@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from host_tools.client import operations, schedules
 from host_tools.client.overview import rightful
-from host_tools.client.pending import NotCommitted, Refused
+from host_tools.client.pending import NotCommitted, Refused, Request, Steps
 from host_tools.client.schedules import Job, Record, Run
 from host_tools.client.status import Status, Statuses, parsed
 from host_tools.raftlib import (
@@ -24,6 +24,9 @@ from host_tools.raftlib import (
     hold_review,
     kv,
     locking,
+    messages,
+    records,
+    requests,
 )
 
 if TYPE_CHECKING:
@@ -102,6 +105,7 @@ def _completed(client: Client, job: Job, seen: Statuses) -> Job:
     for run in _runs(client, job.name, bool(job.boards))[:1] if job.result else ():
         if run.number == job.runs or run.result == job.result == schedules.MISSED:
             job = replace(job, last_start_utc=run.utc, last_age_s=run.age_s)
+            job = replace(job, last_min_age_s=run.min_age_s)
     return job
 
 
@@ -115,11 +119,18 @@ def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:
     value, end = client.get(history.PREFIX + name.encode()), client._asks.now() + HANDOVER_S
     while True:
         lock = client.get(name)
-        found = [Run(**fields) for fields in control.runs(value, lock)]
-        is_dated = locking.holder_in(lock)[2] or not found or found[0].utc
+        found = control.runs(value, lock)
+        is_dated = locking.holder_in(lock)[2] or not found or found[0]["utc"]
         if is_dated or not awaits_holder or client._asks.now() >= end:
-            return found
+            break
         client._sleep(POLL_S)
+    steady = client._run(_steady()) if found else b""
+    return [Run(**fields) for fields in control.with_true_ages(found, lock, steady)]
+
+
+def _steady() -> Steps[bytes]:
+    """Empty if the leader doesn't answer, or its version doesn't know the query."""
+    return bytes((yield Request(messages.READ, requests.read(records.STEADY))) or b"")
 
 
 def stop(client: Client, name: str) -> int | None:

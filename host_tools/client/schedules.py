@@ -57,6 +57,7 @@ class Job:
     paused_s: int | None = 0  # that are left of a pause, to a minute; None if it has no end
     is_free: bool = False  # its lock is free, and a board is ready to take it
     lock_paused_s: int | None = 0  # as `paused_s`, of its shared lock
+    last_min_age_s: int | None = None  # see `Run`
 
     @property
     def skips_next(self) -> bool:
@@ -73,10 +74,11 @@ class Run:
     result: str  # one of RESULTS, or "unknown" if its end wasn't recorded
     board: int | None
     utc: int | None  # of its start
-    age_s: int | None  # at least, since the cluster counts no time while it has no leader
+    age_s: int | None  # None after an outage, since the cluster counts no time without a leader
     seconds: int | None
     reason: str  # why it isn't done. It comes from a board: escape it for a terminal
     count: int  # of missed runs; otherwise 1
+    min_age_s: int | None = None  # known after an outage too
 
 
 def key_of(name: str) -> bytes:

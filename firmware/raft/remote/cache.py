@@ -22,7 +22,6 @@ POLL_MS = 20
 FIND_MS = 300
 RETRY_MS = 1000
 FULL_MS = 30000  # before keys that didn't fit are read again
-OUTAGE_MS = 10000  # as for a node (runtime/housekeeping.py)
 HISTORY_BYTES = 1024
 
 
@@ -32,7 +31,6 @@ class Cache:
     changes: the latest ones, for the app's watches. turn: which of the nodes is watched.
     logs: rises whenever `index` is one of another log, because the cluster was wiped or recovered.
     current_at: by `uptime()`, when the keys were last known to be current; None: never.
-    outage_at: the same, when they became current after more than OUTAGE_MS.
     """
 
     def __init__(self, connection, max_bytes: int, turn: int, uptime) -> None:
@@ -41,7 +39,6 @@ class Cache:
         self.index = self.logs = 0
         self.is_current = False  # whether it has all prefixes, and has missed no change
         self.current_at: "int | None" = None
-        self.outage_at = 0
         self._uptime = uptime
         self._connection = connection
         self._prefixes: list = []
@@ -102,10 +99,7 @@ class Cache:
         try:
             await self._load()
             while self.is_current:
-                now = self._uptime() - NODE_LAG_MS
-                if self.current_at is None or now - self.current_at > OUTAGE_MS:
-                    self.outage_at = now
-                self.current_at = now
+                self.current_at = self._uptime() - NODE_LAG_MS
                 self.index = await self._watch(self.store, self.index)
         except ClusterError:
             self.is_current = False

@@ -8,7 +8,6 @@ controller.py.
 
 import struct
 
-from raft.interpreter import IS_CLIENT
 from raft.locks.hold_format import (
     APP_S,
     APP_SERIAL,
@@ -22,10 +21,6 @@ from raft.locks.hold_format import (
 from raft.locks.locking import holder_in
 from raft.schedules.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history
 from raft.schedules.ledger import ALL_DONE_S
-
-TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
-if TYPE_CHECKING:
-    from typing import Any
 
 MAX_PAUSE_S = 366 * 24 * 3600
 MAX_BOARD = 255
@@ -110,25 +105,20 @@ def runs(value, lock_value) -> list:
     return found
 
 
-def with_true_ages(found: list, node: "Any") -> list:
+def with_true_ages(found: list, lock_value: "bytes | None", steady: bytes) -> list:
     """Those runs, with `age_s` only where it is known, and `min_age_s` as its lower bound.
 
-    An age is counted in cluster time, which stands still while there is no leader. So it is true
-    only if this board has been in touch with the cluster ever since.
+    An age is counted by the lock's renewals, in cluster time. So it is true only if the lock hasn't
+    expired, and that time has had no gap since the run.
+    steady: a node's answer to STEADY (server/steady.py), read after the lock; empty without one.
     """
+    time, steady_since = struct.unpack("<II", steady) if steady else (0, 0)
+    is_renewed = steady and holder_in(lock_value)[2] > time
     for run in found:
         age_s = run["min_age_s"] = run["age_s"]
-        if age_s is not None and age_s > _steady_s(node) + 1:
+        if not is_renewed or (age_s or 0) > time - steady_since + 1:
             run["age_s"] = None
     return found
-
-
-def _steady_s(node: "Any") -> int:
-    """A client without a local copy notices only its own start, unless it sleeps."""
-    if not IS_CLIENT:
-        return node.sessions.time - node.outage_time
-    since_ms = node.cache.outage_at if node.cache else 0
-    return ALL_DONE_S if node.sleeps else (node.events.uptime() - since_ms) // 1000
 
 
 def _text(padded: bytes) -> str:

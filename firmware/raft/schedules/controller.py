@@ -3,6 +3,7 @@
 from raft import requests
 from raft.locks.hold_format import FOR_EVER_S, STOPPED_S
 from raft.schedules.history import PREFIX as HISTORY_PREFIX
+from raft.values.records import STEADY
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -42,9 +43,13 @@ class Control:
         began = await self.node.client().opened()
         value = await self.read_key(HISTORY_PREFIX + self.key, began)
         lock_value = await self.read_key(self.key, began)
+        try:
+            steady = await self.node.client().query(STEADY, False, began)
+        except requests.NotCommitted:  # also if the leader's version doesn't know it
+            steady = b""
         from raft.schedules.control import runs, with_true_ages
 
-        return with_true_ages(runs(value, lock_value), self.node)
+        return with_true_ages(runs(value, lock_value), lock_value, steady)
 
     async def run(self, on: int = 0) -> None:
         """Request a run, on that board or on any."""

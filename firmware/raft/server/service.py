@@ -33,6 +33,7 @@ from raft.limits import (
 from raft.refusals import Busy, Full, HandingOver, NotLeader, Refused, TooLong
 from raft.server.memory import drop_history_for, has_room_for_status, make_room
 from raft.server.request import IN_DOUBT, UNPROPOSED, Request
+from raft.values.records import STEADY
 from raft.wakeup import wake_all
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
@@ -526,7 +527,12 @@ class Service:
             record = kv.record(bytes((len(query) - 2,)) + query[2:])
             if type(record) is bytearray:  # from the flash into the reply, past the heap
                 return self.reply(request, messages.OK, kv.blobs.see(record, before + b"\1"))
-        answer = self._sessions.machine.query(query)
+        if query == STEADY:
+            from raft.server.steady import steady_times
+
+            answer = steady_times(self.node)
+        else:
+            answer = self._sessions.machine.query(query)
         if answer is None or len(before) + len(answer) > messages.MAX_REPLY:
             self.reply(request, messages.BAD)
         else:

@@ -15,6 +15,7 @@ BATCH = 4
 
 FAILED = b"\xff\0apply failed"  # the result if `apply` of an app's state machine has failed
 BROKEN = b"\xff"  # the result of a command that no machine understands
+STEADY = b"\xff"  # a query that names no machine: server/steady.py answers it
 NO_NAME = 0  # length of the store's name among the state machines (fsm/machines.py)
 MAX_ANSWER = LISTING_BYTES
 TABLE = b"\0"  # the head of the empty key

@@ -198,16 +198,19 @@ def _print_runs(cluster: Cluster, runs: list[Run]) -> None:
     for run in runs:
         lasted = None if run.seconds is None else duration(1000 * run.seconds)
         result = f"{run.count} {run.result}" if run.count > 1 else run.result
-        cells = run.number, _when(cluster, run.utc, run.age_s), run.board, lasted, result
+        when = _when(cluster, run.utc, run.age_s, run.min_age_s)
+        cells = run.number, when, run.board, lasted, result
         why = Text(_safe(reason(run.reason)))
         table.add_row(*(Text(_safe(cell or UNTOLD)) for cell in cells), why)
     tables.console().print(table)
 
 
-def _when(cluster: Cluster, utc: int | None, age_s: int | None) -> str:
+def _when(cluster: Cluster, utc: int | None, age_s: int | None, min_age_s: int | None) -> str:
     if utc:
         return time_of_day.shown(cluster, utc)
-    return "" if age_s is None else f"at least {duration(1000 * age_s)} ago"
+    if min_age_s is None:
+        return ""
+    return "at least " * (age_s is None) + f"{duration(1000 * min_age_s)} ago"
 
 
 def _print(cluster: Cluster, found: list[Job], stops: dict[str, str]) -> None:
@@ -241,7 +244,7 @@ def _last(cluster: Cluster, job: Job) -> str:
     words = job.result
     if job.last_board and job.result != schedules.MISSED:
         words += f" on board {job.last_board}"
-    when = _when(cluster, job.last_start_utc or job.last_utc, job.last_age_s)
+    when = _when(cluster, job.last_start_utc or job.last_utc, job.last_age_s, job.last_min_age_s)
     return f"{words}, {when}" if when else words
 
 

@@ -116,7 +116,7 @@ def _job(job: schedules.Job) -> Row:
 
 
 def _run(run: schedules.Run) -> Row:
-    return ["run", dataclasses.asdict(run) | {"age_s": None, "min_age_s": run.age_s}]
+    return ["run", dataclasses.asdict(run)]
 
 
 def _exclusive(name: str, holds: list[int] | None) -> Row:
