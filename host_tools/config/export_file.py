@@ -5,7 +5,7 @@ import json
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import Any, NoReturn
+from typing import IO, Any, NoReturn
 
 from host_tools.config import tomlfile
 from host_tools.config.tomlfile import FileError
@@ -13,7 +13,8 @@ from host_tools.raftlib import kv
 
 FORMAT = 2  # format 1 lacks "locks"
 MARK = "raftctl_export"  # the member that holds the format number; a plain object has none
-MAX_BYTES = 8 << 20
+MAX_BYTES = 8 << 20  # of any file but an export, which is as large as its store
+_EXPORT = re.compile(rb'(\xef\xbb\xbf)?\s*\{\s*"%s"' % MARK.encode())
 
 _LAYOUT = dict.fromkeys(b"\t\n\r")
 
@@ -90,9 +91,15 @@ def _json(value: Any) -> str:
     return json.dumps(value, ensure_ascii=False, allow_nan=False)
 
 
+def read(file: IO[bytes]) -> bytes:
+    """As much of it as `loads` needs."""
+    data = file.read(MAX_BYTES + 1)
+    return data + file.read() if len(data) > MAX_BYTES and _EXPORT.match(data) else data
+
+
 def loads(name: str, data: bytes) -> Contents:
     """Check and read a whole file. name: for messages. Raises ExportFileError."""
-    if len(data) > MAX_BYTES:
+    if len(data) > MAX_BYTES and not _EXPORT.match(data):
         raise ExportFileError(f"{name} has more than {MAX_BYTES >> 20} MB: is it the right file?")
     return _Reader(name).contents(_document(name, tomlfile.decode(name, data, ExportFileError)))
 

@@ -1,5 +1,6 @@
 """The files of `raftctl export` and `import`."""
 
+import io
 import json
 import random
 
@@ -188,3 +189,12 @@ def test_an_export_of_etcd_that_is_cut_short_or_too_large_is_refused():
         loads("x", json.dumps(ETCD | {"kvs": ETCD_KEYS, "more": True}).encode())
     with pytest.raises(ExportFileError, match=r'"fan": a value has at most'):
         loads("x", json.dumps(ETCD | {"kvs": [{"key": "ZmFu", "value": "AAAA" * 400}]}).encode())
+
+
+def test_an_export_is_read_whatever_its_size(monkeypatch):
+    monkeypatch.setattr(export_file, "MAX_BYTES", 100)
+    entries = {b"%d" % number: export_file.Entry(b"value") for number in range(50)}
+    file = io.BytesIO(export_file.dumps(export_file.Contents(entries)))
+
+    assert export_file.loads("file", export_file.read(file)).entries == entries
+    assert len(export_file.read(io.BytesIO(bytes(1000)))) == 101
