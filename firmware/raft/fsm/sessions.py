@@ -73,6 +73,7 @@ NO_EFFECT = b"\xff"
 # A new leader goes on from the last time in the log. So while a key or a lock has a deadline, a
 # leader logs the time at least this often.
 CHECKPOINT_S = 60
+OUTAGE_MS = 10000  # that a node is without a current copy; then the time may have stood still
 
 
 def entry(stamp, command, session_s=SESSION_S, credential=0):
@@ -125,11 +126,12 @@ class Sessions:
     them may have together, with 2 more for each.
 
     time: the greatest stamp applied, in s; it never falls.
+    ended_use: no session that has left the table was used after that time. It isn't replicated.
     """
 
     def __init__(self, machine):
         self.machine = machine
-        self.time = 0
+        self.time = self.ended_use = 0
         self._life = SESSION_S
         # session -> big endian: time last used, session, number, credential; and the machine's
         # result. One object each, which is never changed, and of which the least is the one unused
@@ -263,9 +265,11 @@ class Sessions:
         return struct.pack("<BII", DONE, session, self._life)
 
     def _forget(self, known):
+        used, session = struct.unpack_from(">II", known, 0)
+        self.ended_use = max(self.ended_use, used)
         if HAS_PSRAM:
-            self.ended.add(struct.unpack_from(">I", known, 4)[0], known, self.time)
-        del self._sessions[struct.unpack_from(">I", known, 4)[0]]
+            self.ended.add(session, known, self.time)
+        del self._sessions[session]
 
     # Snapshots: the sessions; a chunk of time and life, which ends them; what the machine gives
 
@@ -296,6 +300,7 @@ class Sessions:
         else:
             self.time, self._life = struct.unpack("<II", chunk)
             self._restores_sessions = False
+            self.ended_use = self.time
             if HAS_PSRAM:
                 self.ended = Ended(self.time)
 

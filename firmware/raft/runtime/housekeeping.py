@@ -1,6 +1,6 @@
 """What a node does regularly besides consensus."""
 
-from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, entry
+from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, OUTAGE_MS, entry
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, ticks_ms
 from raft.loader import unload_idle
 from raft.refusals import Refused
@@ -13,7 +13,6 @@ if TYPE_CHECKING:
     from typing import Callable
 
 STUCK_MS = 2000  # and an election timeout: a period of `Node.stuck`
-OUTAGE_MS = 10000  # without a current copy; then the cluster's time may have stood still
 HURRIED_SLICES = 4  # of a snapshot, at each tick while commands wait for its end
 MAX_PACE_SLICES = 16  # that a large heap writes in a row, within a quarter of a heartbeat
 

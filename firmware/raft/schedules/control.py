@@ -113,10 +113,12 @@ def with_true_ages(found: list, lock_value: "bytes | None", steady: bytes) -> li
     steady: a node's answer to STEADY (server/steady.py), read after the lock; empty without one.
     """
     time, steady_since = struct.unpack("<II", steady) if steady else (0, 0)
-    is_renewed = steady and holder_in(lock_value)[2] > time
+    left_s = holder_in(lock_value)[2] - time if steady else 0
     for run in found:
         age_s = run["min_age_s"] = run["age_s"]
-        if not is_renewed or (age_s or 0) > time - steady_since + 1:
+        # Renewals date a run only roughly, and the outage may have cut it just after its start.
+        margin_s = left_s if run["result"] in ("cut", "unknown") else -1
+        if left_s <= 0 or (age_s or 0) + margin_s > time - steady_since:
             run["age_s"] = None
     return found
 

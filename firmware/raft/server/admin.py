@@ -40,7 +40,7 @@ RESERVE = 7
 COMPACT = 8
 RESTORE = 9
 
-RESTORE_BYTES = 1 << 24  # more than any file for an import has
+RESTORE_BYTES = 1 << 28  # more than a store's numbers can gain
 
 
 class Senseless(Exception):

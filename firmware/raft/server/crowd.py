@@ -12,14 +12,12 @@ Loaded for a command without a living session, and to open one in a crowded tabl
 
 import struct
 
-from raft.fsm.sessions import DONE, EXPIRED, MAX_OWN_SESSIONS, OPEN, RETRIES_S, command, entry
+from raft.fsm.sessions import DONE, EXPIRED, MAX_OWN_SESSIONS, OPEN, command, entry
 from raft.interpreter import HAS_PSRAM
-from raft.limits import MAX_SESSIONS
 from raft.wire.messages import BUSY, COMMAND, OK
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.fsm.sessions import Sessions
     from raft.node import Node
     from raft.server.request import Request
     from raft.server.service import Service
@@ -51,13 +49,13 @@ def outcome(node: "Node", head: bytes, credential: int) -> bytes:
     # An id beyond the applied entries is of another epoch, or may not be opened here yet.
     if session in sessions._sessions or session > node.applied or not node.compaction.restored:
         return b""
-    idle_s = _idle_s(sessions, credential, node.service.session_s)
+    last_use = sessions.ended_use
     if HAS_PSRAM:
         known = sessions.ended.get(session)
         if known:
             return _remembered(known, number, credential)
-        idle_s = max(idle_s, sessions.time - sessions.ended.since)
-    return bytes((EXPIRED, min(idle_s, FOR_EVER_S)))
+        last_use = min(last_use, sessions.ended.since)
+    return bytes((EXPIRED, min(sessions.time - last_use, FOR_EVER_S)))
 
 
 def _remembered(known: bytes, number: int, credential: int) -> bytes:
@@ -67,36 +65,15 @@ def _remembered(known: bytes, number: int, credential: int) -> bytes:
     return bytes((DONE,)) + known[14:] if number == newest else bytes((EXPIRED, FOR_EVER_S))
 
 
-def _idle_s(sessions: "Sessions", credential: int, session_s: int) -> int:
-    """For how long all ended sessions of the credential have been unused, by the table alone.
-
-    Sessions end in the order of their last use, and no leader logs a life below RETRIES_S unless
-    `session_s` is. Only a table or a share that is still full may have lost a younger one.
-    """
-    times = _uses(sessions, credential)
-    if not credential or len(times) < MAX_OWN_SESSIONS:
-        times = _uses(sessions, None) if len(sessions._sessions) >= MAX_SESSIONS else []
-    return min(RETRIES_S, session_s - 1, sessions.time - min(times or [0]))
-
-
-def _uses(sessions: "Sessions", credential: "int | None") -> list:
-    """When each session of that credential, or of any, was last used."""
-    times = []
-    for known in sessions._sessions.values():
-        time, _, _, opener = struct.unpack_from(">IIIH", known)
-        if credential in (None, opener):
-            times.append(time)
-    return times
-
-
 def _must_wait(node: "Node", credential: int, under_way: int) -> bool:
     """under_way: commands that aren't applied yet; each may open a session or use an idle one."""
-    now = node.core.leading.cluster_time.now()
+    now = node.core.leading.cluster_time.now()  # type: ignore[union-attr, unused-ignore]
     if HAS_PSRAM:
         return node.sessions.ended.is_full(now)
     if credential:  # `Sessions.life` guards the table as a whole.
-        for time in _uses(node.sessions, credential):
-            under_way += now - time < OWN_RETRIES_S
+        for known in node.sessions._sessions.values():
+            time, _, _, opener = struct.unpack_from(">IIIH", known)
+            under_way += opener == credential and now - time < OWN_RETRIES_S
     return under_way >= MAX_OWN_SESSIONS
 
 

@@ -7,7 +7,7 @@ It stands still while there is no leader, so only the ages of later events are t
 
 import struct
 
-from raft.runtime.housekeeping import OUTAGE_MS
+from raft.fsm.sessions import OUTAGE_MS
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
