@@ -1,6 +1,7 @@
 """Each bound of firmware/raft/limits.py, as an invariant of every node."""
 
 from host_tools.raftlib import kv, messages
+from raft.limits import MAX_WAITING
 from raft.values.blobs import size_of
 from tests.product.model import BY_LEADER
 from tests.product.replicas import runner_of
@@ -52,6 +53,12 @@ def _window(node):
 
 
 # The name of a bound -> how much of it a node uses after a step
+def _ended(node):
+    """Sessions that are being opened when the bound is reached may still end others."""
+    ended = getattr(node.sessions, "ended", None)
+    return len(ended._young) - 2 * MAX_WAITING if ended else 0
+
+
 AFTER_A_STEP = {
     "WATCH_KB": _changes_kb,
     "EXPIRY_BATCH": _deletions,
@@ -60,6 +67,7 @@ AFTER_A_STEP = {
     "UNCOMMITTED_BYTES": _uncommitted_bytes,
     "WINDOW_BYTES": _window,
     "MAX_SESSIONS": lambda node: len(node.sessions._sessions),
+    "MAX_ENDED": _ended,
     "MAX_WAITING": lambda node: max(
         len([i for i in node.service.writes if i != node.core.members_index]),
         len(_reads(node)),
@@ -76,7 +84,7 @@ AFTER_A_STEP = {
 AT_A_CALL = (
     "APPLY_BYTES", "CACHED_BYTES", "LISTING_BYTES", "SMALL_ENTRIES_BYTES", "SMALL_UNCOMMITTED",
     "SMALL_UNCOMMITTED_BYTES", "SMALL_SESSIONS", "SMALL_CHANNELS", "SMALL_WINDOW_BYTES",
-    "LOG_BYTES", "LOG_ANSWER_BYTES", "LAST_INDEX",
+    "LOG_BYTES", "LOG_ANSWER_BYTES", "LAST_INDEX", "ENDED_S",
 )  # fmt: skip
 
 
@@ -136,11 +144,16 @@ def watch(board, node, fail, count):
             if all(time + life_s > now for time in times):
                 check("SMALL_SESSIONS", (len(times) + 1) / 2)
 
+    def after_ending(*_):
+        check("ENDED_S", node.sessions.time - node.sessions.ended._young_since)
+
     def after_order(*_):
         if lines := (runner := runner_of(node)) and runner.log:
             check("LOG_BYTES", sum(24 + len(line) for line in lines._lines))
             check("LOG_ANSWER_BYTES", len(lines._lines_from(0)))
 
+    if hasattr(node.sessions, "ended"):
+        _follow(node.sessions, "_forget", after_ending)
     _follow(node, "_hear_clients", after_step)
     _follow(node, "_pass_tick", after_step)
     _follow(node.compaction, "keep_pace", after_pace)

@@ -316,3 +316,49 @@ def test_an_age_is_only_a_lower_bound_after_an_outage(tmp_path, off):
         _, age_s, min_age_s = said(pump, f"ages {pump.boards[-1].id} ")[-1].split()[-3:]
         assert age_s == ("None" if off else min_age_s)
         assert (45 < int(min_age_s) < 100) if off else (170 < int(min_age_s) < 215)
+        with pump.computer.client() as client:
+            (run,), (job,) = client.job_history("pump"), client.jobs()
+        assert run.age_s == (None if off else run.min_age_s) and run.min_age_s >= int(min_age_s)
+        assert (job.last_age_s is None) == bool(off) and job.last_min_age_s >= run.min_age_s
+
+
+@pytest.mark.parametrize("off", [False, True])
+def test_a_client_board_that_stays_on_knows_of_the_nodes_outage(tmp_path, off):
+    app = """
+    if node.id < 10:
+        @node.schedule("pump", every_s=86400)
+        async def pump(run):
+            relay.on()
+            await run.sleep(5)
+    else:
+        @node.task
+        async def display():
+            await asyncio.sleep(200)
+            print("age", (await node.job_control("pump").history())[0]["age_s"])
+    """
+    with running(tmp_path, app, 1, has_client=True) as pump:
+        pump.simulation.run(30)
+        if off:
+            pump.boards[0].cut_power()
+        pump.simulation.run(120)
+        if off:
+            pump.boards[0].restore_power()
+
+        age = until(pump, lambda: said(pump, "age "), 90)[0].split()[-1]
+        assert age == "None" if off else 185 < int(age) < 202
+
+
+def test_a_run_that_an_outage_has_cut_at_its_start_gets_no_age(tmp_path):
+    with running(tmp_path, watering("every_s=86400"), 1) as pump:
+        until(pump, pump.holder)
+        pump.simulation.run(0.8)
+        pump.boards[0].cut_power()
+        pump.simulation.run(600)
+        pump.boards[0].restore_power()
+        pump.simulation.run(40)
+
+        with pump.computer.client() as client:
+            for _ in range(6):
+                (run,) = client.job_history("pump")
+                assert run.result == "cut" and run.age_s is None and run.min_age_s < 60
+                pump.simulation.run(0.5)

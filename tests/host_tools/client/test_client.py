@@ -418,12 +418,27 @@ def test_an_expired_session_leaves_it_open_whether_an_earlier_copy_came_in_time(
     file: Path,
 ) -> None:
     expired: list[Reply | bytes] = [Reply(messages.OK, 1, EXPIRED)]
-    with asking(file, LONG_S, in_turn([], expired)) as (client, _):
+    with asking(file, LONG_S, in_turn([], *[expired] * 3)) as (client, _):
         with pytest.raises(Unknown, match="expired"):
             client.put("k", b"v")
         client.put("k", b"w")
 
         assert client.get("k") == b"w"
+
+
+@pytest.mark.parametrize("idle_s, slept_s", [(10, 0), (1, 0), (10, 3600)])
+def test_a_command_is_repeated_only_if_its_ended_session_was_idle_for_longer(
+    file: Path, monkeypatch: pytest.MonkeyPatch, idle_s: int, slept_s: int
+) -> None:
+    slept = iter([0, slept_s, slept_s])
+    monkeypatch.setattr("host_tools.client.session._slept_s", lambda: next(slept))
+    ended: list[Reply | bytes] = [Reply(messages.OK, 1, EXPIRED + bytes((idle_s,)))]
+    with asking(file, LONG_S, in_turn([], ended)) as (client, _):
+        if (idle_s, slept_s) == (10, 0):
+            client.put("k", b"v")
+        else:
+            with pytest.raises(Unknown, match="expired"):
+                client.put("k", b"v")
 
 
 # Datagrams that are no answers
