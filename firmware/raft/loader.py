@@ -74,7 +74,7 @@ ON_DEMAND = (
     "raft.report.machine_fields raft.report.member_states raft.report.peer_fields "
     "raft.report.page_reply raft.report.status raft.report.store_fields "
     "raft.report.task_fields raft.server.admin raft.server.handover "
-    "raft.server.reaper raft.server.stuck "
+    "raft.server.crowd raft.server.reaper raft.server.steady raft.server.stuck "
     "raft.server.texts raft.server.vetoes raft.server.watchers "
     "raft.settings.form raft.settings.publish raft.settings.reading_form raft.settings.sensors "
     "raft.settings.new_reading raft.settings.stale "

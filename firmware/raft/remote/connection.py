@@ -7,7 +7,7 @@ The coroutines wait only through `pause`. With asyncio that sleeps while another
 import struct
 from binascii import unhexlify
 
-from raft.fsm.sessions import DONE, OPEN, command
+from raft.fsm.sessions import DONE, EXPIRED_TRIES, OPEN, command, had_no_effect
 from raft.interpreter import draw, ticks_diff, ticks_ms
 from raft.requests import NotCommitted, Unknown, outage, read
 from raft.wire import messages, udp
@@ -83,8 +83,12 @@ class Session:
         request = command(self.id, self.number, payload)
         doubts: list = []
         was_in_doubt, self.in_doubt = self.in_doubt, True  # also if the caller is cancelled
+        call, sent = self._connection.call, ticks_ms()
         try:
-            result = await self._connection.call(messages.WRITE, request, began, timeout_ms, doubts)
+            for _ in range(EXPIRED_TRIES):
+                result = await call(messages.WRITE, request, began, timeout_ms, doubts)
+                if not doubts or result[0] == DONE or len(result) > 1:
+                    break
         except NotCommitted as e:
             if not doubts:
                 self.in_doubt = was_in_doubt
@@ -96,7 +100,7 @@ class Session:
                 self.used = began
                 return result[1:]
             self.id, self.renewals = 0, RENEWALS
-            if not doubts:
+            if not doubts or had_no_effect(result, abs(ticks_diff(ticks_ms(), sent))):
                 return None
         raise Unknown(IN_DOUBT)
 
