@@ -265,8 +265,9 @@ def test_room_is_checked_first_and_exactly_and_is_freed_before_it_is_needed(desk
     for key in list(filling("a"))[:freed]:
         desk.client.delete(key)
     size = 1000 * freed - overhead
-    assert "would take 32,769" in desk.load(expiring_key(1), status=2).stderr
     desk.load(expiring_key(0))
+    desk.client.delete("t")
+    desk.load(expiring_key(1))  # An export goes beyond the capacity, if the plan has foreseen that.
 
 
 def test_the_export_of_a_store_that_settings_have_overfilled_fits(desk: Store) -> None:

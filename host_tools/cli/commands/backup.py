@@ -186,7 +186,7 @@ def _load(file: str) -> Contents:
         raise Failure("there is no stdin to read", NOT_POSSIBLE)
     try:
         with click.open_file(file, "rb") as opened:
-            data = opened.read(export_file.MAX_BYTES + 1)
+            data = export_file.read(opened)
     except OSError as e:
         raise Failure(f"{file} can't be read: {e.strerror}", NOT_POSSIBLE) from e
     return export_file.loads("stdin" if file == STDIN else file, data)
