@@ -154,13 +154,13 @@ def test_an_expired_session_is_replaced_and_what_was_sent_in_it_does_nothing(
     ):
         assert idle.add("n") == 1
         expired = idle._session.id
-        assert idle._session.life_s == LIFE_S
+        assert idle._session.life_s == LIFE_S + 1
         assert busy.lock("time", "earlier", LIFE_S + 1)[0]
         until(lambda: busy.lock("time", "later", 2)[0] > 0)  # that time has passed
 
         for number in (2, 99):
             command = sessions.command(expired, number, requests.add(b"n", 1))
-            assert busy._run(asking(Request(messages.WRITE, command))) == EXPIRED
+            assert busy._run(asking(Request(messages.WRITE, command)))[:1] == EXPIRED
         idle._session.life_s = 1_000_000  # it doesn't know
         assert add_after_expiry(idle, "n") == 2
         assert idle._session.id != expired

@@ -13,7 +13,7 @@ def test_a_lock_that_has_expired_stays_free_when_the_leader_restarts(tmp_path):
     with cluster_of(1, tmp_path) as nodes:
         nodes.run(1)
         assert nodes.client.lock("backup", "dead", TTL_S) == (1, TTL_S)
-        nodes.let_run(1, 1000 * TTL_S + 500)
+        nodes.let_run(1, 1000 * (TTL_S + 1) + 500)
 
         nodes.run(1)
 

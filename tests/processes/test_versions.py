@@ -152,7 +152,7 @@ def test_each_version_goes_on_with_the_data_and_the_sessions_of_the_other(cluste
                 nodes.compact(1)
                 compacted = nodes.field(1, "last")
         nodes.client.lock("brief", "owner", 1)
-        nodes.let_run(1, 1500)
+        nodes.let_run(1, 2500)
         values = values_of(nodes.client)
         assert nodes.field(1, "flash")["snapshot"] <= compacted
 

@@ -80,7 +80,9 @@ def old_copy(run):
     image, last = bytes(board.flash.data), board.node.store.last
     events.attempt(run, run.admin.delete, WITNESS)
     run.wait(1)
-    if not leader or leader.node.core.recovery.durable_at(board.id)[1] <= last:
+    if not leader or run.leader() is not leader:
+        return  # The next one knows nothing of what the board has stored.
+    if leader.node.core.recovery.durable_at(board.id)[1] <= last:
         return
     board.cut_power()
     board.flash.data[:] = image
