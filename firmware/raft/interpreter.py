@@ -187,10 +187,11 @@ if sys.implementation.name == "micropython":
     def sync_folder(path) -> None:
         """The same for the names in a folder. A board's file systems do that at each change."""
         try:
-            with open(path, "rb") as folder:
-                folder.flush()
+            folder = open(path, "rb")  # noqa: SIM115 - only its opening may fail in silence
         except OSError:
-            pass
+            return
+        with folder:
+            folder.flush()
 
     def aes_cbc(key, iv):
         """AES in CBC mode, for one direction. Each call continues the chain."""
@@ -301,12 +302,14 @@ else:
         file.flush()
         os.fsync(file.fileno())
         if sys.platform == "darwin":  # whose fsync leaves the data in the drive's cache
+            import errno
             import fcntl
 
             try:
                 fcntl.fcntl(file.fileno(), fcntl.F_FULLFSYNC)
-            except OSError:
-                pass  # a network share has no such call
+            except OSError as e:  # A network share has no such call.
+                if e.errno in (errno.EIO, errno.ENXIO, errno.ENOSPC):
+                    raise
 
     def sync_folder(path) -> None:
         """The same for the names in a folder. Windows has no call for that."""

@@ -26,6 +26,23 @@ def test_a_sync_reaches_the_drive(tmp_path, monkeypatch):
     assert calls == [51, 51]
 
 
+@pytest.mark.parametrize("sync", [system.sync, raftlib.sync])
+def test_a_drives_error_is_raised_but_not_a_shares_refusal(tmp_path, monkeypatch, sync):
+    errors = [errno.EIO, errno.ENOTSUP]
+
+    def fail(file, command):
+        raise OSError(errors.pop(), "of the drive")
+
+    with (tmp_path / "file").open("wb") as file, monkeypatch.context() as patch:
+        patch.setattr(fcntl, "fcntl", fail)
+        patch.setattr(fcntl, "F_FULLFSYNC", 51, raising=False)
+        patch.setattr(system, "IS_MAC", True)
+        patch.setattr(sys, "platform", "darwin")
+        sync(file)
+        with pytest.raises(OSError, match="of the drive"):
+            sync(file)
+
+
 def test_a_denied_local_network_is_named(tmp_path, monkeypatch):
     class Denied(socket.socket):
         def sendto(self, *arguments):
