@@ -13,7 +13,7 @@ from host_tools import compat, micropython
 from host_tools.client.resolver import Names
 from host_tools.config import app_settings, boards, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
-from host_tools.files import write_whole
+from host_tools.files import make_folder, write_whole
 from host_tools.folders import PACKAGE
 from host_tools.raftlib import NOTE_FILE, sync_folder
 from host_tools.toolchain import building
@@ -101,9 +101,7 @@ def become_node(
     address = config["listen"] = LOOPBACK if member.is_client else _listens_at(member)
     state = (state or state_folder(cluster, node)).resolve()
     try:
-        for folder in (*reversed(state.parents), state):
-            if not folder.is_dir():
-                folder.mkdir(0o700, exist_ok=True)
+        make_folder(state)
         lock = _lock(state)
         # A client's log is empty, and only marks its folder.
         _prepare_log(state, ERASED_KB * cluster.flash_kb * (not member.is_client))
