@@ -6,6 +6,8 @@ import signal
 import subprocess
 import sys
 import textwrap
+from importlib.util import find_spec
+from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
@@ -25,7 +27,8 @@ GUIDE = (MANUAL_FOLDER / "library.md").read_text(encoding="utf-8")
 SCRIPT = (FIRMWARE / "examples" / "three_nodes.py").read_text(encoding="utf-8")
 HOST = "127.71.0.1"  # no other test binds it, so the guide's ports are free
 MICROPYTHONS = micropython.interpreters()[:1]
-CPYTHON = [sys.executable, "-S", "-u"]  # without site-packages: the library needs none
+CPYTHON = [sys.executable, "-S", "-u"]  # without site-packages, apart from CIPHER
+CIPHER = ("cryptography", "_cffi_backend")
 HEAD = f"""
 import asyncio, sys
 from raft import Node
@@ -37,6 +40,10 @@ def command_in(folder, interpreter):
     """Install the library there, and return the command that runs a script."""
     if interpreter is None:
         shutil.copytree(FIRMWARE / "raft", folder / "raft")
+        for name in CIPHER:
+            spec = find_spec(name)
+            source = Path(spec.origin).parent if spec.parent else Path(spec.origin)
+            (folder / source.name).symlink_to(source)
         return CPYTHON
     with served(folder, FIRMWARE / "package.json") as address:
         install = f"import mip; mip.install('{address}', target='.')"
@@ -335,6 +342,38 @@ def test_every_type_of_call_ends_with_its_node(tmp_path, interpreter):
     expected = "result:" + " NotCommitted" * 4 + " RuntimeError" * 4
 
     assert expected in output_of(tmp_path, program, interpreter)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
+@pytest.mark.parametrize("options", ["", ", secrecy=False"])
+def test_no_datagram_shows_an_apps_text_by_default(tmp_path, interpreter, options):
+    program = f"""
+    from raft.wire.udp import Endpoint
+
+    ADDRESSES[2] = "{HOST}:7102"
+    nodes = [Node.from_addresses(id, ADDRESSES, KEY{options}) for id in (1, 2)]
+    sent, send = [], Endpoint.send
+
+    def record(self, data, *more):
+        sent.append(bytes(data))
+        return send(self, data, *more)
+
+    async def main():
+        tasks = [asyncio.create_task(node.serve()) for node in nodes]
+        for node in nodes:
+            await node.dict("MARK_dict").set("MARK_key", "MARK_value%d" % node.id, wait=True)
+            assert await node.client().get(b"MARK_dict/MARK_key")
+        for node in nodes:
+            node.stop()
+        await asyncio.gather(*tasks)
+        print("shown:", any(b"MARK" in data for data in sent))
+
+    Endpoint.send = record
+    asyncio.run(main())
+    """
+
+    assert f"shown: {bool(options)}" in output_of(tmp_path, program, interpreter)
 
 
 @pytest.mark.slow

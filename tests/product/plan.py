@@ -57,7 +57,7 @@ class Plan:
         self.room_kb = {id: usual_kb + random.choice((0, 0, 2)) for id in nodes}
         self.small_heaps = some(nodes, random.choice((0, 0.5, 1)))
         self.priorities = {id: random.randint(1, 3) for id in some(nodes, random.choice((0, 0.5)))}
-        self.lease, self.secrecy = random.random() < 0.2, random.random() < 0.05
+        self.lease, self.secrecy = random.random() < 0.2, random.random() < 0.8
         self.session_s = random.choice((8, 3600, 3600))
 
         self.calls = ["put", "get", "delete", *some(("cas", "add", "lock", "expiring", "long"))]

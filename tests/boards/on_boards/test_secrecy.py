@@ -19,6 +19,7 @@ from host_tools.client import Client
 from host_tools.config import bridge_settings
 from host_tools.config.model import ESPNOW, WIFI
 from host_tools.ops import client_boards, ota, remote_logs
+from host_tools.raftlib import kv
 from tests.boards import callers, clients, deployed, outages
 from tests.boards.bridge_hour import Broker
 from tests.boards.radio import RadioBoard
@@ -28,6 +29,7 @@ from tests.support import world_loop
 pytestmark = pytest.mark.slow
 
 HEAP = "4096k"
+LONGEST_KEY = "k" * kv.MAX_KEY
 OF_APPS = {"dict", "key1", "value1", "counter", "setting", "default", "reading", "lock", "error"}
 OF_USERS = {
     "key11", "value11", "put", "stored", "cas", "swapped", "added", "taken", "owner", "watched",
@@ -85,6 +87,8 @@ def use(client):
     client.put("MARK_put", "MARK_stored")
     assert client.get("MARK_put") == client.local("MARK_put", 2).value == b"MARK_stored"
     assert client.cas("MARK_cas", None, "MARK_swapped") and client.add("MARK_added") == 1
+    client.put(LONGEST_KEY, bytes(kv.INLINE))
+    assert client.cas(LONGEST_KEY, bytes(kv.INLINE), bytes(kv.MAX_VALUE))  # the longest request
     assert client.lock("MARK_taken", "MARK_owner", 5)[0] and not client.keys("MARK_listed")
     client.put("settings/MARK_setting", "MARK_chosen")
     assert "MARK_error" in str(client.statuses())
