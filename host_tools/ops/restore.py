@@ -8,6 +8,8 @@ from host_tools.client import Client, NotCommitted, Refused, settings, snapshot
 from host_tools.client.busy import TooBusy
 from host_tools.client.locks import marked
 from host_tools.client.overview import usage_of
+from host_tools.client.status import parsed
+from host_tools.config.boards import PSRAM_BYTES
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
 from host_tools.ops import fencing, pauses, timings
@@ -17,8 +19,9 @@ from host_tools.raftlib import expiry, kv
 MAX_NAMED = 8  # keys in one message
 CAS_ATTEMPTS = 50
 # A store may be over its capacity (raft/kv.py), and so may the import of an export: by the slack
-# that every node holds, or by the digits that numbers have gained and a little for other growth.
-SLACK_BYTES = kv.SLACK_BYTES - kv.LOCKS_BYTES
+# that every node holds, short of the part in which locks have to wait. Large heaps also hold the
+# digits that numbers have gained, and a little for other growth.
+SLACK_BYTES = kv.SLACK_BYTES - 2 * kv.LOCKS_BYTES
 BESIDE_DIGITS_BYTES = 2 * kv.SETTINGS_BYTES
 NUMBER = re.compile(rb"-?\d{1,19}")
 
@@ -279,15 +282,29 @@ class Import:
             if more > gain:
                 excess = max(excess, used - usage.ram - min(outside, usage.flash))
         self._exceeds_capacity = needed > limit
-        if self._exceeds_capacity and not (self._is_export and excess <= self._tolerance()):
+        is_growing = excess > max(0, usage.in_ram(usage.flash) - usage.ram)
+        if self._exceeds_capacity and (
+            not self._is_export or is_growing and not self._holds(excess)
+        ):
             raise _too_much(needed, limit)
 
-    def _tolerance(self) -> int:
-        """The bytes by which a store with these keys may have been over its capacity."""
+    def _holds(self, excess: int) -> bool:
+        """Whether the store would be the exported one, and goes on so far over its capacity."""
         final = self._entries | {step.key: step.new for step in self.steps}
+        for key in {*self._client.keys(b"")} - final.keys() - {*self.pauses, LOCK_KEY.encode()}:
+            if not is_internal(key, self._client.get(key) or b""):
+                return False
+        if excess <= SLACK_BYTES:
+            return True
         values = [_lasting(entry) or b"" for entry in final.values()]
         digits = sum(len(value) - 1 for value in values if NUMBER.fullmatch(value))
-        return int(max(SLACK_BYTES, digits + BESIDE_DIGITS_BYTES))
+        if not kv.SLACK_BYTES < excess <= digits + BESIDE_DIGITS_BYTES:
+            return False
+        nodes = self._client.members().nodes
+        heaps = [status.heap_free for status in parsed(self._client.statuses(nodes)).values()]
+        return len(heaps) == len(nodes) and all(
+            free is None or free > PSRAM_BYTES for free in heaps
+        )
 
 
 def _too_much(needed: int, limit: int) -> Refused:

@@ -352,8 +352,8 @@ def long_values(client):
     fill(client, "v" * 300)
 
 
-def import_all(client, contents):
-    plan = Import(client, contents, False, (), False)
+def import_all(client, contents, prune=False):
+    plan = Import(client, contents, prune, (), False)
     for step in plan.steps:
         plan.apply(step)
 
@@ -385,3 +385,30 @@ def test_an_export_that_no_such_store_could_hold_is_refused():
             import_all(site.client, export_file.Contents(entries, locks=frozenset()))
 
         assert not site.client.keys("")
+
+
+@HEAPS
+def test_an_export_is_not_merged_beyond_the_capacity(is_small):
+    with cluster(is_small) as site:
+        fill(site.client, "1799000000")
+        saved = export_file.loads("file", export_file.dumps(exported(site.client, b"")))
+        for number in range(10, 20):
+            site.client.delete(f"log/{number}")
+            site.client.put(f"new/{number}", "1799000000")
+
+        with pytest.raises(Refused, match="nothing was changed"):
+            import_all(site.client, saved)
+        import_all(site.client, saved, prune=True)
+
+        assert exported(site.client, b"").entries == saved.entries
+
+
+@pytest.mark.parametrize("excess", [2300, 2800, 3200])
+def test_no_import_overfills_a_board_or_stops_its_locks(excess):
+    keys = [b"n/%03d" % number for number in range((4096 + excess) // 64)]
+    entries = dict.fromkeys(keys, export_file.Entry(b"1" * 19))
+    with cluster() as site:
+        with suppress(Refused):
+            import_all(site.client, export_file.Contents(entries, locks=frozenset()))
+
+        assert site.client.keys("") == [key.decode() for key in keys if excess == 2300]
