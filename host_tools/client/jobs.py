@@ -124,13 +124,15 @@ def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:
         if is_dated or not awaits_holder or client._asks.now() >= end:
             break
         client._sleep(POLL_S)
-    steady = client._run(_steady()) if found else b""
+    steady = client._run(_steady(name)) if found else b""
     return [Run(**fields) for fields in control.with_true_ages(found, lock, steady)]
 
 
-def _steady() -> Steps[bytes]:
+def _steady(name: str) -> Steps[bytes]:
     """Empty if the leader doesn't answer, or its version doesn't know the query."""
-    return bytes((yield Request(messages.READ, requests.read(records.STEADY))) or b"")
+    return bytes(
+        (yield Request(messages.READ, requests.read(records.STEADY + name.encode()))) or b""
+    )
 
 
 def stop(client: Client, name: str) -> int | None:

@@ -362,3 +362,20 @@ def test_a_run_that_an_outage_has_cut_at_its_start_gets_no_age(tmp_path):
                 (run,) = client.job_history("pump")
                 assert run.result == "cut" and run.age_s is None and run.min_age_s < 60
                 pump.simulation.run(0.5)
+
+
+@pytest.mark.parametrize("ttl_s", [10, 40, 120])
+def test_no_age_is_false_after_a_blackout_between_two_renewals(tmp_path, ttl_s):
+    with running(tmp_path, watering(f"every_s=86400, ttl_s={ttl_s}", "await run.sleep(1.5)"), 1) as pump:
+        until(pump, pump.holder, 200)
+        pump.simulation.run(ttl_s / 5)
+        pump.boards[0].cut_power()
+        pump.simulation.run(3600)
+        pump.boards[0].restore_power()
+        pump.simulation.run(3)
+
+        with pump.computer.client() as client:
+            for turn in range(60):
+                client.put("other", str(turn))
+                assert client.job_history("pump")[-1].age_s is None
+                pump.simulation.run(ttl_s / 20)

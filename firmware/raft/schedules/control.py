@@ -24,6 +24,7 @@ from raft.schedules.ledger import ALL_DONE_S
 
 MAX_PAUSE_S = 366 * 24 * 3600
 MAX_BOARD = 255
+MAX_DATING_TTL_S = 40  # Such a lock is renewed every 10 s.
 USUAL_REASONS = {
     "cut": "its board failed, gave way or was cut off",
     "missed": "no board could start it in time",
@@ -108,17 +109,19 @@ def runs(value, lock_value) -> list:
 def with_true_ages(found: list, lock_value: "bytes | None", steady: bytes) -> list:
     """Those runs, with `age_s` only where it is known, and `min_age_s` as its lower bound.
 
-    An age is counted by the lock's renewals, in cluster time. So it is true only if the lock hasn't
-    expired, and that time has had no gap since the run.
+    An age is counted by the lock's renewals, in cluster time. So it is true only if those are
+    frequent, the lock hasn't expired, and that time has had no gap since the run.
     steady: a node's answer to STEADY (server/steady.py), read after the lock; empty without one.
     """
-    time, steady_since = struct.unpack("<II", steady) if steady else (0, 0)
-    left_s = holder_in(lock_value)[2] - time if steady else 0
+    time, steady_since, ttl_s = struct.unpack("<III", steady) if steady else (0, 0, 0)
+    expiry = holder_in(lock_value)[2]
+    ttl_s = max(ttl_s, expiry - time)
     for run in found:
         age_s = run["min_age_s"] = run["age_s"]
         # Renewals date a run only roughly, and the outage may have cut it just after its start.
-        margin_s = left_s if run["result"] in ("cut", "unknown") else -1
-        if left_s <= 0 or (age_s or 0) + margin_s > time - steady_since:
+        margin_s = ttl_s if run["result"] in ("cut", "unknown") else -1
+        is_counted = steady and time < expiry and ttl_s <= MAX_DATING_TTL_S
+        if not is_counted or expiry - ttl_s - (age_s or 0) - margin_s < steady_since:
             run["age_s"] = None
     return found
 

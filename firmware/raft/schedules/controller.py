@@ -44,7 +44,7 @@ class Control:
         value = await self.read_key(HISTORY_PREFIX + self.key, began)
         lock_value = await self.read_key(self.key, began)
         try:
-            steady = await self.node.client().query(STEADY, False, began)
+            steady = await self.node.client().query(STEADY + self.key, False, began)
         except requests.NotCommitted:  # also if the leader's version doesn't know it
             steady = b""
         from raft.schedules.control import runs, with_true_ages

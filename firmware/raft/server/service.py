@@ -527,10 +527,10 @@ class Service:
             record = kv.record(bytes((len(query) - 2,)) + query[2:])
             if type(record) is bytearray:  # from the flash into the reply, past the heap
                 return self.reply(request, messages.OK, kv.blobs.see(record, before + b"\1"))
-        if query == STEADY:
+        if query[:1] == STEADY:
             from raft.server.steady import steady_times
 
-            answer = steady_times(self.node)
+            answer = steady_times(self.node, bytes(query[1:]))
         else:
             answer = self._sessions.machine.query(query)
         if answer is None or len(before) + len(answer) > messages.MAX_REPLY:

@@ -2,7 +2,9 @@
 
 It stands still while there is no leader, so only the ages of later events are true.
 
-    answer   u32 the cluster's time, u32 that time at the end of this node's last outage
+    query    STEADY, the key of a schedule's lock
+    answer   u32 the cluster's time, u32 that time at the end of this node's last outage, u32 the
+             lock's ttl_s, or 0 if this node's app doesn't have it
 """
 
 import struct
@@ -14,7 +16,8 @@ if TYPE_CHECKING:
     from raft.runtime.wiring import Wiring
 
 
-def steady_times(node: "Wiring") -> bytes:
+def steady_times(node: "Wiring", key: bytes) -> bytes:
     time = node.sessions.time
     is_out = node._stale_ms > OUTAGE_MS  # until the next tick notes the end of that outage
-    return struct.pack("<II", time, time if is_out else node.outage_time)
+    job = (getattr(node, "known_jobs", None) or {}).get(key)
+    return struct.pack("<III", time, time if is_out else node.outage_time, job.ttl_s if job else 0)
