@@ -1,6 +1,7 @@
 """A node of the library finds its log from any working directory."""
 
 import os
+import shutil
 import subprocess
 import sys
 
@@ -33,7 +34,7 @@ node.run()
 
 @pytest.fixture
 def run(tmp_path):
-    """Returns how often that script has been started, by its cluster's count."""
+    """Returns how often that script has been started, by its cluster's count, or its error."""
     source = SCRIPT % (2 + os.getpid() % 250, SECRET)
     variables = {"PYTHONPATH": str(FIRMWARE), "MICROPYPATH": f".frozen:{FIRMWARE}"}
     variables |= {"HOME": str(tmp_path / "home")}
@@ -47,8 +48,10 @@ def run(tmp_path):
             words = [os.path.relpath(tmp_path / script, tmp_path / cwd)]
         done = subprocess.run(
             [*interpreter_command(interpreter), *words], cwd=tmp_path / cwd, text=True,
-            env=os.environ | variables, capture_output=True, timeout=PATIENCE_S, check=True,
+            env=os.environ | variables, capture_output=True, timeout=PATIENCE_S,
         )  # fmt: skip
+        if done.returncode:
+            return done.stdout + done.stderr
         return int(done.stdout.split("starts ")[1].split()[0])
 
     run.source = source
@@ -56,23 +59,57 @@ def run(tmp_path):
 
 
 @each_interpreter
-def test_the_log_is_beside_the_script_and_moves_with_it(tmp_path, run, interpreter):
-    assert [run("a/app.py", cwd, interpreter) for cwd in ("elsewhere", "a")] == [1, 2]
+def test_a_log_beside_the_script_moves_with_it(tmp_path, run, interpreter):
+    assert [run("a/app.py", cwd, interpreter) for cwd in ("a", "elsewhere")] == [1, 2]
     assert run("other/app.py", "elsewhere", interpreter) == 1
 
     (tmp_path / "a").rename(tmp_path / "b")
 
-    assert run("b/app.py", "elsewhere", interpreter) == 3
-    assert (tmp_path / "b" / "raft-log-1" / "owner.json").exists()
+    assert run("b/app.py", "third", interpreter) == 3
 
 
 @each_interpreter
-@pytest.mark.parametrize("script", ["venv/bin/app.py", "site-packages/mine/app.py", ""])
-def test_an_installed_program_or_a_prompt_keeps_it_at_home(tmp_path, run, script, interpreter):
+@pytest.mark.parametrize("script", ["a/app.py", "bin/app.py", "site-packages/mine/app.py", ""])
+def test_any_program_finds_its_log_from_elsewhere(tmp_path, run, script, interpreter):
     assert [run(script, cwd, interpreter) for cwd in ("here", "there")] == [1, 2]
 
-    (log,) = tmp_path.rglob("raft-log-1")
-    assert log.parent.parent == tmp_path / "home" / ".local" / "state" / "raft"
+    assert list(tmp_path.rglob("raft-log-1")) == [tmp_path / "here" / "raft-log-1"]
+
+
+def test_the_log_outlasts_the_folder_of_its_code(tmp_path, run):
+    assert run("v1/app.py", "volume") == 1
+    shutil.rmtree(tmp_path / "v1")
+
+    assert [run("v2/app.py", cwd) for cwd in ("volume", "elsewhere")] == [2, 3]
+
+
+def test_installed_programs_have_separate_logs(run):
+    assert [run(f"site-packages/{name}/__main__.py", name) for name in ("heat", "doors")] == [1, 1]
+
+
+@each_interpreter
+def test_a_log_that_is_gone_or_of_another_key_is_refused_from_elsewhere(tmp_path, run, interpreter):
+    rekeyed = run.source.replace(SECRET, SECRET[::-1])
+    assert run("a/app.py", "data", interpreter) == 1
+    assert "another key" in run("a/app.py", "test", interpreter, rekeyed)
+
+    (tmp_path / "data").rename(tmp_path / "moved")
+
+    assert "is gone" in run("a/app.py", "test", interpreter)
+    assert [run("a/app.py", cwd, interpreter, rekeyed) for cwd in ("moved", "test")] == [2, 3]
+
+
+def test_a_node_outlasts_a_shortage_of_descriptors(run):
+    hoard = """
+    import asyncio, os, resource
+    await node.counter("starts").add(wait=True)
+    await asyncio.sleep(3)  # until it has imported what it needs
+    resource.setrlimit(resource.RLIMIT_NOFILE, (0, 64))
+    await asyncio.sleep(2.2)
+    await node.counter("starts").add(wait=True)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (64, 64))
+    print("""
+    assert run("a/app.py", "a", source=run.source.replace("\n    print(", hoard)) == 3
 
 
 @each_interpreter

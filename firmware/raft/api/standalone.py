@@ -239,6 +239,8 @@ def _check(node) -> None:
                 "the key '%s' of the configuration needs board/: remove it, or install the node "
                 "with `raftctl up`" % key
             )
+    if IS_CPYTHON and node.is_secret:
+        __import__("cryptography")  # Otherwise its lack would show only at the first write.
     own = peers[node.id]
     listen = config.get("listen", loopback_of(own["host"]) or ANY)
     for port in own["port"], own["client_port"]:
@@ -256,7 +258,9 @@ def _folder(node) -> str:
     path = node.log_device
     if path is None:
         config_folder = _config_folders[node.id] if _shared.get(node.id) is node else ""
-        path = default_folder(node.id, node.cluster, config_folder)
+        path = default_folder(
+            node.id, node.cluster, node._given[0]["keys"][0].encode(), config_folder
+        )
     if hasattr(path, "readblocks"):
         return ""
     if not (path and isinstance(path, str) or hasattr(path, "__fspath__")):

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 CHECK_MS = 1000  # between two checks of the files of a node that writes nothing
 
 _os: "Any" = os  # type: ignore[explicit-any]  # its functions differ between the interpreters
+_GONE = 2, 20  # ENOENT and ENOTDIR
+_NO_DESCRIPTOR = 23, 24  # ENFILE and EMFILE
 _READ_ONLY = getattr(os, "O_BINARY", 0)  # O_RDONLY is 0
 
 
@@ -38,12 +40,20 @@ class LastWrite:
 
     def check(self) -> None:
         try:
-            if not self._path or self._read() == self._data:
+            if not self._path or self._is_there():
                 return
-            cause = "it lacks the last write"
         except OSError as e:
-            cause = repr(e)
-        raise StoreError("%s was deleted or replaced while its node ran: %s" % (self._path, cause))
+            if e.errno not in _GONE:
+                raise StoreError("%s can't be read back: %r" % (self._path, e))
+        raise StoreError("%s was deleted or replaced while its node ran, or moved" % self._path)
+
+    def _is_there(self) -> bool:
+        try:
+            return self._read() == self._data
+        except OSError as e:
+            if e.errno not in _NO_DESCRIPTOR:
+                raise
+        return bool(os.stat(self._path))  # The app has taken all descriptors for the moment.
 
     def _read(self) -> bytes:
         if not IS_CPYTHON:
