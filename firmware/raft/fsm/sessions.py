@@ -33,9 +33,6 @@ import struct
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP
 from raft.limits import MAX_SESSIONS, MAX_WAITING, SMALL_SESSIONS
 
-if HAS_PSRAM:
-    from raft.fsm.ended import Ended
-
 STAMP_BYTES = 4
 HEADER_BYTES = 8  # of what a client sends, before the machine's part
 SESSION_S = 3600  # how long a session lives that isn't used
@@ -141,7 +138,13 @@ class Sessions:
         self.wanted = {}  # the head of a command that opens one for this node's app -> its id, or 0
         if HAS_PSRAM:
             self.many = MANY_SESSIONS  # fewer while a member has a small heap (admission.py)
-            self.ended = Ended(0)
+        if not SMALL_HEAP:
+            self._begin_ended()
+
+    def _begin_ended(self) -> None:
+        from raft.fsm.ended import Ended
+
+        self.ended = Ended(self.time)
 
     def apply(self, index, data):
         """Apply the command in the `data` of the log entry `index`; returns the result (bytes)."""
@@ -267,7 +270,7 @@ class Sessions:
     def _forget(self, known):
         used, session = struct.unpack_from(">II", known, 0)
         self.ended_use = max(self.ended_use, used)
-        if HAS_PSRAM:
+        if not SMALL_HEAP:
             self.ended.add(session, known, self.time)
         del self._sessions[session]
 
@@ -301,8 +304,8 @@ class Sessions:
             self.time, self._life = struct.unpack("<II", chunk)
             self._restores_sessions = False
             self.ended_use = self.time
-            if HAS_PSRAM:
-                self.ended = Ended(self.time)
+            if not SMALL_HEAP:
+                self._begin_ended()
 
 
 def _known(time, session, number, credential):

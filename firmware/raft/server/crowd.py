@@ -13,7 +13,7 @@ Loaded for a command without a living session, and to open one in a crowded tabl
 import struct
 
 from raft.fsm.sessions import DONE, EXPIRED, MAX_OWN_SESSIONS, OPEN, command, entry
-from raft.interpreter import HAS_PSRAM
+from raft.interpreter import SMALL_HEAP
 from raft.wire.messages import BUSY, COMMAND, OK
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -50,7 +50,7 @@ def outcome(node: "Node", head: bytes, credential: int) -> bytes:
     if session in sessions._sessions or session > node.applied or not node.compaction.restored:
         return b""
     last_use = sessions.ended_use
-    if HAS_PSRAM:
+    if not SMALL_HEAP:
         known = sessions.ended.get(session)
         if known:
             return _remembered(known, number, credential)
@@ -68,7 +68,7 @@ def _remembered(known: bytes, number: int, credential: int) -> bytes:
 def _must_wait(node: "Node", credential: int, under_way: int) -> bool:
     """under_way: commands that aren't applied yet; each may open a session or use an idle one."""
     now = node.core.leading.cluster_time.now()  # type: ignore[union-attr, unused-ignore]
-    if HAS_PSRAM:
+    if not SMALL_HEAP:
         return node.sessions.ended.is_full(now)
     if credential:  # `Sessions.life` guards the table as a whole.
         for known in node.sessions._sessions.values():
