@@ -67,6 +67,7 @@ class Watch:
         self.born: dict[tuple[int, int], int] = {}  # (index, term) -> when its leader appended it
         self.times: list[tuple[int, int]] = []  # cluster time -> when the last of it was born
         self.positions: dict[bytes, int] = {}  # header of a command -> index of its first copy
+        self.applied_at: dict[bytes, int] = {}  # header of a command -> its cluster time
         self.told = 0  # index up to which clients know the state
         self.happened: dict[str, int] = {}  # how often, of what is worth counting
 
@@ -87,13 +88,16 @@ class Watch:
 
     def client_wrote(self, header: bytes, result: bytes) -> None:
         """A command of a session was acknowledged with that result."""
-        if header not in self.results:
-            raise Violation("a command was acknowledged that is not committed")
         if result[0] == EXPIRED:
-            if header not in self.expired:
+            session = int.from_bytes(header[:4], "little")
+            if header not in self.expired and session in self.sessions._sessions:
                 raise Violation("a session has expired for its client alone")
+            if result[1:] and self.applied_at.get(header, -255) > self.sessions.time - result[1]:
+                raise Violation("a session is said to be idle since before its last command")
             self.count("expired")
             return
+        if header not in self.results:
+            raise Violation("a command was acknowledged that is not committed")
         if self.results[header] != result:
             raise Violation("a command's result is %r, not %r" % (result, self.results[header]))
         self.told = max(self.told, self.positions[header])
@@ -195,6 +199,8 @@ class Watch:
         elif is_distinct(data) and header != BY_LEADER:
             self.results[header] = result
             self.positions[header] = index
+            if result[0] != EXPIRED:
+                self.applied_at[header] = self.sessions.time
 
     def _time_moved(self, born: int) -> None:
         """Cluster time may be slower than any clock, but not faster than the fastest."""

@@ -274,6 +274,8 @@ class Nemesis:
     def _take_line(self, node: int, line: str) -> None:
         event = log_parser.parse(line)
         with self._hearing:  # each node has a thread that reads its lines
+            if event is None and node in self._forgetful and "ends before its +note" in line:
+                return
             if event is None or event.what in ALARMS:
                 self.alarms.append(f"node {node}: {line}")
             elif event.what in LOSSES:

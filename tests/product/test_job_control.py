@@ -366,7 +366,8 @@ def test_a_run_that_an_outage_has_cut_at_its_start_gets_no_age(tmp_path):
 
 @pytest.mark.parametrize("ttl_s", [10, 40, 120])
 def test_no_age_is_false_after_a_blackout_between_two_renewals(tmp_path, ttl_s):
-    with running(tmp_path, watering(f"every_s=86400, ttl_s={ttl_s}", "await run.sleep(1.5)"), 1) as pump:
+    app = watering(f"every_s=86400, ttl_s={ttl_s}", "await run.sleep(1.5)")
+    with running(tmp_path, app, 1) as pump:
         until(pump, pump.holder, 200)
         pump.simulation.run(ttl_s / 5)
         pump.boards[0].cut_power()

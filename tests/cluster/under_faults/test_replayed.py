@@ -119,7 +119,7 @@ def test_nothing_of_a_clusters_life_is_accepted_after_its_restart(
 ) -> None:
     cluster = calm_cluster(tmp_path / "cluster.toml")
     said = live(cluster, interpreter)
-    kinds = {data[1] for _, data in said}
+    kinds = {data[1] & ~messages.HIDDEN for _, data in said}
     assert {messages.VOTE, messages.APPEND, messages.HELLO, messages.WRITE, messages.ADMIN} <= kinds
 
     with (

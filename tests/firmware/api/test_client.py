@@ -377,23 +377,21 @@ def test_a_session_that_may_be_over_is_replaced_before_it_is_used() -> None:
         assert world.value() == b"2"
 
 
-def test_a_session_that_is_forgotten_when_a_command_was_sent_leaves_its_outcome_open() -> None:
+def test_a_command_whose_session_has_ended_before_it_arrived_goes_on_in_another() -> None:
     world = World()
 
     async def program(client):
         await client.put(b"k", b"1")
-        world.fate = lambda data: []
+        fates = [[]]
+        world.fate = lambda data: fates.pop() if fates else [TRAVEL_MS]
         for _ in range(sessions.MAX_SESSIONS):
             world.open()
         world.lag_ms = 0
-        await unknown(client.put(b"k", b"2"))
-        assert world.now < 100
-        world.fate = lambda data: [TRAVEL_MS]
-        await client.put(b"k", b"3")
+        assert await client.add(b"k") == 2
 
     world.run(program)
 
-    assert world.value() == b"3"
+    assert world.value() == b"2"
 
 
 def test_a_session_that_nobody_opens_is_no_effect() -> None:
