@@ -99,6 +99,52 @@ def test_a_log_that_is_gone_or_of_another_key_is_refused_from_elsewhere(tmp_path
     assert [run("a/app.py", cwd, interpreter, rekeyed) for cwd in ("moved", "test")] == [2, 3]
 
 
+@each_interpreter
+def test_a_copy_of_a_project_keeps_out_of_the_log_of_the_original(tmp_path, run, interpreter):
+    assert run("a/app.py", "data", interpreter) == 1
+    shutil.copytree(tmp_path / "a", tmp_path / "copy")
+
+    assert "another script" in run("copy/app.py", "copy", interpreter)
+    assert run("a/app.py", "a", interpreter) == 2
+
+
+def test_of_two_logs_none_is_chosen_unseen(run):
+    assert run("a/app.py", "old", source=run.source.replace("elect", "'raft-log-1', elect")) == 1
+    assert [run("a/app.py", cwd) for cwd in ("mistake", "old", "mistake")] == [1, 2, 2]
+
+    refusal = run("a/app.py", "third")
+
+    assert all(f"{name}/raft-log-1 is one of several" in refusal for name in ("old", "mistake"))
+
+
+def test_two_programs_in_one_folder_have_separate_logs(run):
+    rekeyed = run.source.replace(SECRET, SECRET[::-1])
+    assert run("a/app.py", "one") == 1
+
+    assert "another script" in run("a/other.py", "two")
+    assert [run("a/other.py", cwd, source=rekeyed) for cwd in ("two", "third")] == [1, 2]
+    assert run("a/app.py", "third") == 2
+
+
+def test_a_log_beside_the_script_is_missed_and_checked_too(tmp_path, run):
+    assert run("a/app.py", "a", source=run.source.replace("elect", "'raft-log-1', elect")) == 1
+    assert run("a/app.py", "test") == 2
+    assert "another key" in run("a/app.py", "test", source=run.source.replace(SECRET, SECRET[::-1]))
+
+    shutil.rmtree(tmp_path / "a" / "raft-log-1")
+
+    assert "is gone" in run("a/app.py", "test")
+    assert run("a/app.py", "a") == 1
+
+
+def test_a_pointer_that_cannot_be_read_stops_only_a_start_without_a_log(tmp_path, run):
+    assert run("a/app.py", "data") == 1
+    (tmp_path / "a" / "raft-log-1.path").write_bytes(b"?")
+
+    assert "device=" in run("a/app.py", "elsewhere")
+    assert run("a/app.py", "data") == 2
+
+
 def test_a_node_outlasts_a_shortage_of_descriptors(run):
     hoard = """
     import asyncio, os, resource

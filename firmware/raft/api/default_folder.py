@@ -2,9 +2,11 @@
 
 A node that misses its log starts with an empty one, and a majority of those found a new cluster.
 So a log can be found in two ways. It is made in the working directory, which outlasts the code in
-a container or a release's folder. A pointer beside the program leads there from any other.
+a container or a release's folder. A pointer beside the program leads there from any other, if it
+names exactly one log that this program has used with this key. Any doubt is a refusal.
 """
 
+import json
 import os
 import sys
 from binascii import crc32, hexlify
@@ -23,83 +25,125 @@ if TYPE_CHECKING:
 POINTER = ".path"  # after a log's default name (manual/storage.md)
 # Folders of installed programs, which an upgrade replaces
 INSTALLED_IN, INSTALLED_UNDER = ("bin", "sbin", "Scripts"), "-packages/"
-REMEDY = "start it in the folder that has its log, or give it device="
+MAX_LOGS = 8  # in a pointer
 
 _os: "Any" = os  # type: ignore[explicit-any]  # its functions differ between the interpreters
 
 
-def default_folder(node_id: int, cluster: str, key: bytes, config_folder: str) -> str:
+def default_folder(node_id: int, cluster: str, keys: list, config_folder: str) -> str:
     """The log's path. config_folder: that of raft-node.json, if the node is made from one.
 
-    Raises ConfigError, StoreError, OSError.
+    Raises ConfigError, StoreError.
     """
     if exists(LOCAL_FLASH):
         raise ConfigError("this folder has a log of raftctl's: run it with `raftctl node`")
     name = "/raft-log-%d" % node_id
-    here = os.getcwd().rstrip("/") + name
+    path = here = os.getcwd().rstrip("/") + name
     if config_folder or not HAS_PAGE_CACHE:  # A board's is at its root.
         return here if exists(here) else config_folder.rstrip("/") + name
-    places = [home + name for home in _homes(cluster)]
-    tag = hexlify(sha256(b"raft log" + key).digest()[:4]).decode()
-    for place in places[::-1]:  # The last may be one user's only.
-        if exists(place) or exists(place + POINTER):
-            return _known(place, here, tag)
-    path = _made([here] + places)
-    for place in places:
-        if _point(place, path, tag):
-            break
+    pointers = [Pointer(home + name, program) for home, program in _homes(cluster)]
+    tags = [hexlify(sha256(b"raft log" + key.encode()).digest()[:4]).decode() for key in keys]
+    try:
+        if not exists(here):
+            path = _found(pointers, tags, here)
+            make_folder(path)
+    except (OSError, ValueError) as e:
+        raise StoreError("no log can be found or made at %s (%r): give device=" % (path, e))
+    any(pointer.add(path, tags[0]) for pointer in pointers)
     return path
 
 
-def _known(place: str, here: str, tag: str) -> str:
-    """The log of a program that has had one. A log in the working directory goes first."""
-    old_tag, path = tag, ""
-    if exists(place + POINTER):
-        with open(place + POINTER, "rb") as file:
-            old_tag, _, path = file.read(4096).decode().partition(" ")
-    is_beside = exists(place) or not path
-    path = place if is_beside else path
-    if exists(here) or path == here:
-        if old_tag != tag if path == here else not exists(path):
-            _point(place, here, tag)
-        return here
-    if not (is_beside or exists(path)):
+def _found(pointers: list, tags: list, here: str) -> str:
+    """The log for a start in a directory that has none; `here` for a new one."""
+    own, doubts = set(), []
+    for pointer in pointers:
+        for path, has_key, is_own in pointer.logs(tags):
+            if path == here:  # It was deleted in order to begin anew.
+                return here
+            if has_key and is_own and exists(path):
+                own.add(path)
+            if has_key or is_own:
+                why = "was used with another key" if is_own else "belongs to another script"
+                why = "is one of several" if path in own else why if exists(path) else "is gone"
+                doubts.append(("%s %s" % (path, why), pointer.file))
+    if len(own) == 1:
+        return own.pop()
+    if doubts:
         raise StoreError(
-            "this program's log %s is gone: %s. To begin with an empty one, delete %s"
-            % (path, REMEDY, place + POINTER)
+            "this directory has no log, and %s. Start the program where its log is, or give it "
+            "device=. To begin with an empty log, delete %s"
+            % ("; ".join([text for text, _ in doubts]), doubts[0][1])
         )
-    if old_tag != tag and exists(path):  # as when one script runs a cluster and a test of it
-        raise StoreError("this program's log %s was used with another key: %s" % (path, REMEDY))
-    return path
+    return here
 
 
-def _made(paths: list) -> str:
-    """The first of these that is a folder, or can be made one."""
-    for path in paths:
+class Pointer:
+    """The file that lists a program's logs. beside: the path of a log in the same folder."""
+
+    def __init__(self, beside: str, program: str) -> None:
+        self.file = beside + POINTER
+        self._beside = beside
+        self._program = program
+
+    def logs(self, tags: list) -> list:
+        """Each as (path, whether it was used with one of those keys, and by this program)."""
+        rows = self._read()
+        if exists(self._beside) and all(path for path, _, _ in rows):  # as 0.8.0 leaves it
+            rows.append(self._row(self._beside, tags[0]))
+        return [
+            (path or self._beside, tag in tags, program == self._row(path or self._beside, "")[2])
+            for path, tag, program in rows
+        ]
+
+    def add(self, path: str, tag: str) -> bool:
+        """Whether the file could be written. It forgets the logs that are gone."""
+        folder, new, row = self.file.rpartition("/")[0], self.file + ".new", self._row(path, tag)
         try:
-            _make_with_parents(path)
-            return path
-        except (OSError, StoreError):
-            pass
-    raise StoreError("the log %s can't be made: give the node device=" % paths[0])
+            rows = self._read()
+            if row in rows:
+                return True
+            rows = [old for old in rows if old[::2] != row[::2] and exists(old[0] or self._beside)]
+            data = json.dumps(([row] + rows)[:MAX_LOGS]).encode()
+            _make_with_parents(folder)
+            create_private(new)
+            with open(new, "wb") as file:
+                if file.write(data) != len(data):
+                    return False
+                sync(file)
+            getattr(os, "replace", os.rename)(new, self.file)  # Windows' rename won't overwrite.
+            sync_folder(folder + "/")
+        except (OSError, ValueError, StoreError):
+            return False
+        return True
+
+    def _row(self, path: str, tag: str) -> list:
+        """A log beside the program moves with it, so its row names no folder."""
+        if path == self._beside:
+            return ["", tag, self._program.rpartition("/")[2]]
+        return [path, tag, self._program]
+
+    def _read(self) -> list:
+        if not exists(self.file):
+            return []
+        with open(self.file, "rb") as file:
+            return list(json.load(file))
 
 
 def _homes(cluster: str) -> list:
-    """The folders that belong to this program, in which its pointer may be."""
+    """The folders in which this program's pointer may be, each with its name for the program."""
     script = _script().replace(_os.sep, "/")
     folder, _, name = script.rpartition("/")
     is_installed = folder.rpartition("/")[2] in INSTALLED_IN or INSTALLED_UNDER in script
     is_installed |= hasattr(sys, "frozen")  # PyInstaller unpacks it anew at each start.
-    homes = [folder] if script and not is_installed else []
+    homes = [(folder, script)] if script and not is_installed else []
     user = _os.path.expanduser("~") if IS_CPYTHON else os.getenv("HOME")
     if user and user != "~":
         if INSTALLED_UNDER in script or not is_installed:
             name = script.rpartition(INSTALLED_UNDER)[2]
         label = "".join([c if c.isalpha() or c.isdigit() else "-" for c in cluster])
         # Not by XDG_STATE_HOME, which a terminal may have and cron lack.
-        homes.append(
-            "%s/.local/state/raft/%s-%08x" % (user.rstrip("/"), label, crc32(name.encode()))
-        )
+        home = "%s/.local/state/raft/%s-%08x" % (user.rstrip("/"), label, crc32(name.encode()))
+        homes.append((home, ""))
     return homes
 
 
@@ -118,21 +162,3 @@ def _make_with_parents(folder: str) -> None:
     if "/" in folder and not exists(folder):
         _make_with_parents(folder.rpartition("/")[0])
         make_folder(folder)
-
-
-def _point(place: str, path: str, tag: str) -> bool:
-    """Whether the pointer could be written. A log beside it has no path, so both can move."""
-    folder, new = place.rpartition("/")[0], place + POINTER + ".new"
-    data = ("%s %s" % (tag, "" if path == place else path)).encode()
-    try:
-        _make_with_parents(folder)
-        create_private(new)
-        with open(new, "wb") as file:
-            if file.write(data) != len(data):
-                return False
-            sync(file)
-        getattr(os, "replace", os.rename)(new, place + POINTER)  # Windows' rename won't overwrite.
-        sync_folder(folder + "/")
-    except (OSError, StoreError):
-        return False
-    return True

@@ -258,9 +258,7 @@ def _folder(node) -> str:
     path = node.log_device
     if path is None:
         config_folder = _config_folders[node.id] if _shared.get(node.id) is node else ""
-        path = default_folder(
-            node.id, node.cluster, node._given[0]["keys"][0].encode(), config_folder
-        )
+        path = default_folder(node.id, node.cluster, node._given[0]["keys"], config_folder)
     if hasattr(path, "readblocks"):
         return ""
     if not (path and isinstance(path, str) or hasattr(path, "__fspath__")):
