@@ -11,7 +11,7 @@ from typing import Any
 from host_tools.config import cluster, tomlfile
 from host_tools.config.cluster import ClusterFileError
 from host_tools.config.tomlfile import Table
-from host_tools.raftlib import control, kv, ledger, udp
+from host_tools.raftlib import control, kv, ledger
 
 SWITCH, NUMBER, SELECT, TEXT, SENSOR = "switch", "number", "select", "text", "sensor"
 BINARY_SENSOR, BUTTON = "binary_sensor", "button"
@@ -30,6 +30,7 @@ TYPES = {
 JOBS = ledger.PREFIX.decode()  # and a schedule's name: the key of its record
 RUN, STOP, PAUSE, UNPAUSE = ACTIONS = "run", "stop", "pause", "unpause"  # of a button
 LOCK_KEY = "raftctl/bridge"
+LOOPBACK_HOST = re.compile(r"localhost|127(\.\d+){3}|::1")
 PORT, TLS_PORT = 1883, 8883
 STATUS_S = 60
 LOCK_S = 60
@@ -101,7 +102,7 @@ def _mqtt(root: Table, cluster_name: str) -> Mqtt:
     table.known("host", "port", "tls", "ca_file", "id", "discovery_prefix", "status_s", "lock_s")
     ca_file = _optional(table, "ca_file")
     host, tls = _host(table), table.flag("tls", bool(ca_file))
-    if not (tls or "tls" in table.values or udp.loopback_of(host)):
+    if not (tls or "tls" in table.values or LOOPBACK_HOST.fullmatch(host)):
         table.fail(
             "tls",
             "is missing: write `tls = true`, or `tls = false` to send the broker your values and "

@@ -56,6 +56,7 @@ def test_the_example_of_the_manual_is_valid(file):
     [
         ("[mqtt]", "host is missing"),
         ('[mqtt]\nhost = "broker"', "tls is missing: write `tls = true`, or `tls = false` to send"),
+        ('[mqtt]\nhost = "127.0.0.1.example"', "tls is missing"),
         ('[mqtt]\nhost = "192.168.1.5"\nport = 1883', "tls is missing"),
         ('[mqtt]\nhost = "mqtt://raft:hunter22@broker"', "a name or an address alone"),
         ('[mqtt]\nhost = "broker:1883"', "use `port`"),
