@@ -310,7 +310,7 @@ class Import:
 def _too_much(needed: int, limit: int) -> Refused:
     return Refused(
         f"the keys would take {needed:,} bytes, and the cluster has room for {limit:,}; nothing "
-        "was changed. Import fewer keys, or delete others"
+        "was changed. Import fewer keys, or delete the others with --prune"
     )
 
 
