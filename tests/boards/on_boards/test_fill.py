@@ -35,7 +35,7 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
     )
 
 
-@pytest.mark.parametrize("app, room_kb", [("lock", 5), ("everything", 6)])
+@pytest.mark.parametrize("app, room_kb", [("lock", 4), ("everything", 6)])
 def test_new_boards_keep_their_capacity(app, room_kb, tmp_path):
     deployed.link_programs(tmp_path)
     described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app))
