@@ -83,7 +83,10 @@ def run(line: str) -> bytes:
 
 @contextmanager
 def running(line: str) -> Iterator["subprocess.Popen[bytes]"]:
-    with subprocess.Popen(command(line), stdout=subprocess.PIPE) as process:
+    def heed_ctrl_c():  # A job in a shell's background ignores it, and so do its children.
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+    with subprocess.Popen(command(line), stdout=subprocess.PIPE, preexec_fn=heed_ctrl_c) as process:
         try:
             yield process
         finally:

@@ -30,7 +30,7 @@ async def refuse():
 async def start():
     while True:
         task = asyncio.create_task(poll())
-        await asyncio.sleep(50)
+        await asyncio.sleep(120)  # well beyond the change from Wi-Fi to ESP-NOW
         task.cancel()
 
 
