@@ -14,6 +14,8 @@ from host_tools.local.supervisor import PROJECT
 
 FOLDER = PROJECT / ".tools" / "windows"
 PYTHON, WHEELS = FOLDER / "python", FOLDER / "wheels"
+# Later builds need bcryptprimitives.dll, which every Windows has and Wine 8 lacks.
+CIPHER_FOR_WINE = "cryptography==42.0.5"
 VERSION = "3.11"  # Wine 8 lacks what `platform` calls from 3.12 on
 WITHOUT_WHEEL = "esptool"
 # pip chooses dependencies by the system that it runs on, even with --platform.
@@ -82,7 +84,7 @@ def main() -> None:
         ])  # fmt: skip
         mark_made(PYTHON, VERSION)
     wanted = requirements()
-    if not is_made(WHEELS, wanted):
+    if not is_made(WHEELS, [*wanted, CIPHER_FOR_WINE]):
         print(f"Getting packages for Windows into {WHEELS.relative_to(PROJECT)}/ ...")
         pip = [sys.executable, "-m", "pip"]
         sources = [one for one in wanted if one.startswith(WITHOUT_WHEEL)]
@@ -91,8 +93,9 @@ def main() -> None:
             WHEELS,
             [*pip, "wheel", "--no-deps", "--wheel-dir", WHEELS, *sources],
             [*pip, "download", *target, "--find-links", WHEELS, "--dest", WHEELS, *wanted],
+            [*pip, "download", *target, "--no-deps", "--dest", WHEELS, CIPHER_FOR_WINE],
         )
-        mark_made(WHEELS, wanted)
+        mark_made(WHEELS, [*wanted, CIPHER_FOR_WINE])
 
 
 if __name__ == "__main__":

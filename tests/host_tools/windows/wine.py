@@ -15,6 +15,7 @@ from typing import TypeVar
 
 from tests.host_tools.installation import ways
 from tests.host_tools.windows.downloads import (
+    CIPHER_FOR_WINE,
     FOLDER,
     PYTHON,
     WHEELS,
@@ -227,6 +228,7 @@ def _install() -> None:
         wheel = Path(ways.wheel(Path(folder), "--no-build-isolation", "--no-index"))
         run(*pip, "uninstall", "--yes", "raft-esp32")
         run(*pip, "install", "--no-index", "--find-links", WHEELS, path(wheel), "pytest")
+        run(*pip, "install", "--no-index", "--find-links", WHEELS, "--no-deps", CIPHER_FOR_WINE)
 
 
 @contextmanager
