@@ -108,13 +108,17 @@ def test_a_copy_of_a_project_keeps_out_of_the_log_of_the_original(tmp_path, run,
     assert run("a/app.py", "a", interpreter) == 2
 
 
-def test_of_two_logs_none_is_chosen_unseen(run):
+def test_of_two_logs_none_is_chosen_unseen(tmp_path, run):
     assert run("a/app.py", "old", source=run.source.replace("elect", "'raft-log-1', elect")) == 1
     assert [run("a/app.py", cwd) for cwd in ("mistake", "old", "mistake")] == [1, 2, 2]
 
     refusal = run("a/app.py", "third")
 
     assert all(f"{name}/raft-log-1 is one of several" in refusal for name in ("old", "mistake"))
+
+    shutil.rmtree(tmp_path / "mistake" / "raft-log-1")
+
+    assert run("a/app.py", "mistake") == 3
 
 
 def test_two_programs_in_one_folder_have_separate_logs(run):

@@ -55,11 +55,10 @@ def default_folder(node_id: int, cluster: str, keys: list, config_folder: str) -
 
 def _found(pointers: list, tags: list, here: str) -> str:
     """The log for a start in a directory that has none; `here` for a new one."""
-    own, doubts = set(), []
+    own, doubts, was_here = set(), [], False
     for pointer in pointers:
         for path, has_key, is_own in pointer.logs(tags):
-            if path == here:  # It was deleted in order to begin anew.
-                return here
+            was_here |= path == here
             if has_key and is_own and exists(path):
                 own.add(path)
             if has_key or is_own:
@@ -68,6 +67,8 @@ def _found(pointers: list, tags: list, here: str) -> str:
                 doubts.append(("%s %s" % (path, why), pointer.file))
     if len(own) == 1:
         return own.pop()
+    if was_here and not own:  # Its only log was deleted in order to begin anew.
+        return here
     if doubts:
         raise StoreError(
             "this directory has no log, and %s. Start the program where its log is, or give it "
