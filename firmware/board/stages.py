@@ -43,6 +43,7 @@ if TYPE_CHECKING:
 REPLAYED_ENTRIES = 1700  # A start replays at most so many: a full ring has as many of 64 bytes.
 BACKLOG = 100  # A board applies so many entries in a fifth of a second.
 CLIENT_GARBAGE = 8192  # bytes between two collections on a client board
+JOIN_MS = 45_000  # for all that radio/retry.py tries with one access point
 JOIN_POLL_MS = 20
 
 
@@ -142,12 +143,16 @@ def _watch_links(board: "Board", node: "Node") -> "Health | None":
 
 
 async def _wait_for_network(board: "Board", node: "Node") -> None:
-    """Wait for the first attempt to join, because an app's tasks expect the network.
+    """Wait until the board has joined, because an app's tasks expect the network.
 
-    A version on trial waits until it has joined, or a task's failure would roll it back.
+    Only a version on trial waits for ever: a task's failure would roll it back.
     """
     wifi = board.wifi
-    while wifi and not wifi.has_joined and (board.lives.trial or not wifi.reason):
+    while wifi and not wifi.has_joined:
+        if wifi.reason and not board.lives.trial:
+            has_espnow = MAY_USE_ESPNOW and "channel" in wifi.facts
+            if has_espnow or wifi.reason == "no_ap_found" or wifi.events.uptime() > JOIN_MS:
+                break
         node.is_offline = True
         await sleep_ms(JOIN_POLL_MS)
     node.is_offline = False

@@ -10,7 +10,7 @@ from host_tools.client.status import NO_STATUS, Status, Statuses
 from host_tools.config.boards import load as load_kind
 from host_tools.config.cluster import Cluster, Member, is_address
 from host_tools.config.model import BOTH, ESPNOW, WIFI
-from host_tools.device import app_failures, healing, known_faults
+from host_tools.device import app_failures, healing, joining, known_faults
 from host_tools.device.detect import (
     AT_REPL,
     IN_LOADER,
@@ -46,19 +46,6 @@ MOST_LOST = 0.05  # of the probes; a heartbeat may get lost, two in a row should
 ERASE_MS = 45  # a sector's, as a rule (manual/esp32.md); everything stands still meanwhile
 STEP_MS = 50  # advice is rounded up to that
 
-SECURITY_REMEDY = "set the access point to WPA2, or an open network"
-JOIN_REMEDIES = {
-    "no_ap_found": "correct its name in secrets.toml, or put the board nearer to it; "
-    "an ESP32 supports only 2.4 GHz",
-    "wrong_password": "correct its password in secrets.toml, and `raftctl deploy`",
-    "refused": "the access point refuses it: correct its password in secrets.toml, and `raftctl "
-    "deploy`; if it is right, set the access point to accept WPA2 and more stations",
-    "auth_expired": "the access point doesn't hear it well: put it nearer, or away from metal and "
-    "a breadboard; it tries less transmit power by itself, unless tx_power_dbm is set",
-    "unsupported_security": SECURITY_REMEDY,
-    "weak_security": SECURITY_REMEDY,
-    "no_address": "check the router's DHCP server",
-}
 
 
 @dataclass(frozen=True)
@@ -351,8 +338,7 @@ def _not_running(board: Probed) -> Iterator[Finding]:
         yield Finding(ERROR, name, what, remedy)
     elif board.runs == JOINING or board.reason and board.asked.is_running:
         what = f"it can't join the Wi-Fi ({board.reason or 'nothing is known yet'})"
-        remedy = JOIN_REMEDIES.get(board.reason, "put it nearer to the access point")
-        yield Finding(ERROR, name, what, remedy)
+        yield Finding(ERROR, name, what, joining.remedy_for(board.reason))
 
 
 def _not_as_described(board: Probed, member: Member, marks: Mapping[int, str]) -> Iterator[Finding]:

@@ -3,16 +3,23 @@
 wifi.off       the network is out of reach; it may hold ESP-IDF's number of the reason
 wifi.password  the only password that is accepted
 wifi.address   the address that is given, which may change at any time; or RAFT_DESK_ADDRESS
-wifi.max_dbm   with more transmit power, attempts fail as a C3 SuperMini's do; or RAFT_DESK_DBM
-wifi.points    the signal of each access point in dBm, in the order in which they are found
+wifi.max_dbm   with more transmit power, attempts fail as a C3 SuperMini's do; or RAFT_DESK_DBM.
+               Behind a space it may hold the reason
+wifi.points    the signal of each access point in dBm, in the order in which they are found. Below
+               -90, the handshake fails
+wifi.refusals  the reasons with which the first attempts after each start fail
+
+The reason 1001 stands for an attempt that gets no address.
 """
 
 import os
 import socket
 
 from host_tools.virtual import loopback
-from host_tools.virtual.hardware.radio import AUTH_EXPIRED, NO_AP_FOUND, WRONG_PASSWORD, Radio
+from host_tools.virtual.hardware.radio import AUTH_EXPIRED, HANDSHAKE_TIMEOUT, NO_AP_FOUND, Radio
 
+LONG_RANGE = 8  # a protocol that no access point speaks
+MIN_DBM = -90
 EMPTIES = 5  # something else may come between any two, though hardly between all
 
 
@@ -21,9 +28,16 @@ def failure(radio: Radio) -> int:
     off, password = read("wifi.off"), read("wifi.password")
     if off is not None:
         return int(off or NO_AP_FOUND)
-    if radio.settings["txpower"] > float(read("wifi.max_dbm") or os.getenv("RAFT_DESK_DBM") or 20):
-        return AUTH_EXPIRED
-    return 0 if password in (None, radio.password) else WRONG_PASSWORD
+    if radio.settings["protocol"] == LONG_RANGE:
+        return NO_AP_FOUND
+    refusals = (read("wifi.refusals") or "").split()
+    if radio.attempts <= len(refusals):
+        return int(refusals[radio.attempts - 1])
+    max_dbm, _, reason = (read("wifi.max_dbm") or os.getenv("RAFT_DESK_DBM") or "20").partition(" ")
+    if radio.settings["txpower"] > float(max_dbm):
+        return int(reason or AUTH_EXPIRED)
+    is_too_far = (signals() or [0])[radio.point] < MIN_DBM
+    return HANDSHAKE_TIMEOUT if is_too_far or password not in (None, radio.password) else 0
 
 
 def signals():

@@ -30,25 +30,30 @@ def look_around(wifi) -> int:
     if not wifi.scan_pause_ms:
         wifi.scan_pause_ms = FIRST_PAUSE_MS // 4
         return node.id % 10 * TURN_MS
-    if _is_working(node):  # without its link it would lose the lock, and cut the run
+    if is_working(node):  # without its link it would lose the lock, and cut the run
         return OUTPUT_ON_MS
     if not IS_CLIENT and node.core.leading and node.core.members.quorum > 1:
         return _hand_over(node.core)
     wifi.scan_pause_ms = min(4 * wifi.scan_pause_ms, MAX_PAUSE_MS)
-    gc.collect()
-    free = free_heap()
-    if free is None or free >= SCAN_BYTES:
-        least = wifi.facts["rssi"] + BETTER_DB
-        name = wifi.ssid.encode()
-        for point in wifi.wlan.scan():  # (SSID, BSSID, channel, RSSI, ...)
-            if point[0] == name and point[3] >= least:
-                wifi.bssid, least = point[1], point[3]
-        if wifi.bssid:
-            wifi.wlan.disconnect()
+    points = access_points(wifi)
+    if points and points[0][0] >= wifi.facts["rssi"] + BETTER_DB:
+        wifi.bssid = points[0][1]
+        wifi.wlan.disconnect()
     return wifi.scan_pause_ms
 
 
-def _is_working(node) -> bool:
+def access_points(wifi) -> list:
+    """(signal, BSSID) of the network's access points, the strongest first. It blocks for a scan."""
+    gc.collect()
+    free = free_heap()
+    if free is not None and free < SCAN_BYTES:
+        return []
+    name = wifi.ssid.encode()
+    found = [(one[3], one[1]) for one in wifi.wlan.scan() if one[0] == name]
+    return sorted(found, reverse=True)
+
+
+def is_working(node) -> bool:
     jobs = getattr(node, "known_jobs", None) or {}  # a node without an app has none
     return any([job.run or any([o.is_active for o in job.outputs]) for job in jobs.values()])
 

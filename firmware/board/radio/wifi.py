@@ -10,12 +10,13 @@ from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 POLL_MS = 250
 STABLE_MS = 1000  # it counts as up only after it has stayed up that long
 ATTEMPT_MS = 15000  # for joining and DHCP
-SEARCH_MS = 3000  # for one scan and associating, while the access point wasn't found
+SEARCH_MS = 3000  # for one scan and associating, while the last failure's status hides the next
+PROTOCOL = 7  # 802.11b, g and n
 RETRY_MS = 500  # a pause, doubled from one attempt to the next (retry.py)
 WEAK_DBM = -70
 WEAK_MS = 60000  # until it first looks for a better access point: those of a mesh start slowly
 
-NO_AP_FOUND, CONNECTING, GOT_IP = 201, 1001, 1010  # statuses
+IDLE, CONNECTING, GOT_IP = 1000, 1001, 1010  # statuses
 
 
 class Wifi:
@@ -27,11 +28,12 @@ class Wifi:
     there. facts: `rssi`, as last seen (dBm). events: all of the board's, so that they have one
     time. wlan: the station. node: the board's, once there is one. pause(ms): is awaited before each
     attempt but the first. tx_dbm: the configured transmit power, or 0. bssid: the access point for
-    the next attempt, or None for any.
+    the next attempt, or None for any. failures: attempts in a row, as retry.py counts them.
     """
 
     bssid = None
     scan_pause_ms = 0  # see strongest.py
+    failures, is_power_on_trial = 0, False
 
     def __init__(self, ssid, password, hostname, events, tx_dbm=0):
         self.is_up = False
@@ -63,8 +65,9 @@ class Wifi:
         network.hostname(self._hostname)
         self.wlan.active(True)
         # Power save, the default, holds datagrams back for hundreds of ms. And the firmware's
-        # own reconnecting knows no pause, and hides the reason of a failure.
-        self.wlan.config(pm=self.wlan.PM_NONE, reconnects=0)
+        # own reconnecting knows no pause, and hides the reason of a failure. The driver loads
+        # its protocol from NVS, where another program may have left the long-range one.
+        self.wlan.config(pm=self.wlan.PM_NONE, reconnects=0, protocol=PROTOCOL)
         if self.tx_dbm:
             self.wlan.config(txpower=self.tx_dbm)
 
@@ -90,6 +93,11 @@ class Wifi:
                 # which takes a moment, must not be taken for the next one's.
                 wlan.disconnect()
                 await self.pause(pause)
+                if self.failures > 0:
+                    from board.radio.retry import vary
+
+                    vary(self)
+                    del vary
                 wlan.connect(self.ssid, self._password, bssid=self.bssid)
                 self.bssid = None
                 # What ended the last link or attempt, in this life of the board or the one before,
@@ -101,6 +109,7 @@ class Wifi:
                 pause = RETRY_MS
                 self.is_up = True
                 self.reason = ""
+                self.failures, self.is_power_on_trial = -1, False  # The link's loss is no attempt.
                 self._look_at_address()
                 self.events("wifi_up", ip=self.ip, **self.facts)
                 while self.is_up and wlan.isconnected():
@@ -126,7 +135,7 @@ class Wifi:
         begun = ticks_ms()
         up_since = None
         # If it is joining when that ends, the status changes, and the next attempt has more time.
-        limit_ms = SEARCH_MS if before == NO_AP_FOUND else ATTEMPT_MS
+        limit_ms = SEARCH_MS if before < IDLE else ATTEMPT_MS
         while True:
             now = ticks_ms()
             if wlan.isconnected():

@@ -10,6 +10,8 @@ import serial
 
 from host_tools.config.cluster import is_address
 from host_tools.device import app_failures, ports, usb
+from host_tools.device.flashing import Report
+from host_tools.device.joining import WRONG_PASSWORD, remedy_for
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.repl import ReplError
 from host_tools.ops.deploy.outcome import DeployError, Heap
@@ -20,7 +22,6 @@ from host_tools.toolchain.symbols import Symbols
 UP_S = 60.0  # from a board's start to its node's, on a bad network
 READ_S = 0.1
 ANSWER_S = 3.0  # for a node to report its heap
-TRIES = 3  # failed attempts to join the network, after which it won't
 FULL_DBM = 20  # of transmit power (firmware/board/radio/retry.py)
 LIVES = 3  # a program may bring its node down twice, then that runs without it (blame.py)
 WATCH_MS = 5000  # of a node's life, in which its program may fail yet
@@ -47,6 +48,7 @@ def until_up(
     known: Symbols,
     is_led: bool,
     excused: Sequence[str] = (),
+    report: Report = lambda step, share: None,
 ) -> Started:
     """Wait until the node has started, or has a leader, too; and until its program has run a while.
 
@@ -56,10 +58,12 @@ def until_up(
     start = _Start(port, config, is_led, excused)
     end = time.monotonic() + UP_S
     with closing(_Console(port, line)) as console:
-        while time.monotonic() < end and start.failed_joins < TRIES:
+        while time.monotonic() < end and start.join_failure != WRONG_PASSWORD:
             for item in map(known.read, console.read()):
                 if start.take(item):
                     return replace(start.told(), heap=_heap(console))
+                if item.what == "wifi_down":
+                    report(f"joining the Wi-Fi ({start.join_failure})", None)
                 if start.is_anew and start.lives <= LIVES:
                     end = time.monotonic() + UP_S
     return start.unfinished()
@@ -113,7 +117,7 @@ class _Start:
         self, port: str, config: Mapping[str, Any], is_led: bool, excused: Sequence[str] = ()
     ) -> None:
         self._excused = tuple(line.replace(" ", "_") for line in excused)  # as in an event
-        self.failed_joins = 0
+        self.join_failure = ""  # the reason of the latest
         self.is_anew = False
         self.lives = 0
         self._port = port
@@ -179,8 +183,9 @@ class _Start:
         elif what == "tx_power":
             self._tx_dbm = float(facts["dbm"])
         elif what == "wifi_down":
-            self.failed_joins += 1
-            self._trouble = f"Wi-Fi: {facts['reason']}"
+            self.join_failure = str(facts["reason"])
+            self._trouble = f"it can't join the Wi-Fi ({self.join_failure}): "
+            self._trouble += remedy_for(self.join_failure)
         elif what == "safe_mode" or what == "reset" and not self._program:
             why = facts.get("reason") or facts.get("error")
             raise DeployError(f"{self._port} was deployed, and stays down: {self._trouble or why}")
@@ -215,7 +220,7 @@ class _Start:
         if 0 < self._tx_dbm < FULL_DBM:
             notes += (
                 f"it could only join with less transmit power; `tx_power_dbm = {self._tx_dbm:g}` "
-                "in cluster.toml saves the failed attempt at each start",
+                "in cluster.toml saves the failed attempts at each start",
             )
         return Started(self._has_vote, self._ip, self._failure, notes=notes)
 

@@ -94,7 +94,8 @@ def deploy(
             raise
         report("starting the node", None)
         known = built(config, folder).symbols
-        started = boot_check.until_up(repl.port, repl.restart(), config, known, is_led, excused)
+        line = repl.restart()
+        started = boot_check.until_up(repl.port, line, config, known, is_led, excused, report)
     heap = started.heap
     failure = started.failure or ("" if force or heap is None else heap.failure)
     if heap and excuses.SHORT_HEAP not in excused and heap.free < limits.STATUS_BYTES:

@@ -6,7 +6,7 @@ is under way. The news of having left takes a moment, and ends an attempt that w
 
 IDLE, CONNECTING, GOT_IP = 1000, 1001, 1010
 # Of ESP-IDF's reasons
-AUTH_EXPIRED, LEFT, WRONG_PASSWORD, NO_AP_FOUND, AUTH_FAIL = 2, 8, 15, 201, 202
+AUTH_EXPIRED, LEFT, HANDSHAKE_TIMEOUT, NO_AP_FOUND, AUTH_FAIL = 2, 8, 15, 201, 202
 _CONNECTION_FAIL = 205
 _HIDING = NO_AP_FOUND, 210, 211, 212, AUTH_FAIL
 
@@ -23,7 +23,7 @@ class Radio:
 
     def __init__(self, chip, mac: bytes) -> None:
         self.is_active = self.wants_link = self.has_link = False
-        self.reason = self.point = 0
+        self.reason = self.point = self.attempts = 0
         self.password: str | None = None
         self.address = NO_ADDRESS
         self.settings: dict = {
@@ -65,7 +65,9 @@ class Radio:
         chip = self._chip
         if self.has_link or self.wants_link and chip.now() - self._began_at >= chip.JOIN_MS:
             reason = LEFT if self._began_at - self._left_at < LEAVE_MS else chip.link_failure()
-            if reason:
+            if reason == CONNECTING:  # It waits for an address.
+                self.has_link = False
+            elif reason:
                 self.fail(reason)
             else:
                 self.has_link, self.reason, self.address = True, 0, chip.address()
@@ -81,5 +83,6 @@ class Radio:
         return CONNECTING if self.wants_link else reason or IDLE
 
     def _attempt(self) -> None:
+        self.attempts += 1
         self.wants_link, self._began_at = True, self._chip.now()
         self._chip.on_radio("joining")

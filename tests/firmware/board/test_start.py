@@ -42,7 +42,7 @@ def test_it_joins_its_network_again_and_again_and_goes_on_without_it(board: Boar
     process.until(lambda: process.events("wifi_up"))
     downs = [event.facts for event in process.events("wifi_down")]
     assert downs[0] == {"reason": "no_ap_found", "retry_ms": "1000", "rssi": "0"}
-    assert downs[1] == {"reason": "wrong_password", "retry_ms": "2000", "rssi": "0"}
+    assert downs[1] == {"reason": "handshake_timeout", "retry_ms": "2000", "rssi": "0"}
     (up,) = process.events("wifi_up")
     assert up.facts == {"ip": "127.0.0.1", "rssi": "-55"}
 
