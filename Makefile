@@ -34,6 +34,22 @@ TESTING := $(VENV)/$(if $(filter 1 true True,$(CI)),proof,dev) webassembly
 BUDGET  := 400
 HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 
+# The targets that use each variable
+NODE_FOR     := up flash deploy monitor doctor repl erase
+PORT_FOR     := $(NODE_FOR) init boards selftest
+BOARD_FOR    := init firmware flash
+FIRMWARE_FOR := up flash
+MINUTES_FOR  := soak
+ARGS_FOR     := $(PORT_FOR) firmware status raftctl demo view test test-% proof soak bench
+MISSPELT     := NODES PORTS BOARDS ARG node port board firmware minutes args
+# A variable that no goal uses is refused. One from the environment is shown: it may be an old one.
+is_from = $(and $($1),$(filter $2,$(origin $1)))
+$(foreach name,$(MISSPELT),$(if $(call is_from,$(name),command),\
+    $(error $(name)= is unknown: `make help` has the names)))
+$(foreach name,NODE PORT BOARD FIRMWARE MINUTES ARGS,$(if $(filter $($(name)_FOR),$(MAKECMDGOALS)),\
+    $(if $(call is_from,$(name),environment),$(warning $(name)=$($(name)) is set in the environment)),\
+    $(if $(call is_from,$(name),command),$(error $(name)= is only for: $($(name)_FOR)))))
+
 .DEFAULT_GOAL := help
 # Two pip processes can't install into one environment at once.
 .NOTPARALLEL:
@@ -162,13 +178,12 @@ PORTS   = $(PORT:%=--port '%')
 # Some shells leave the ~ in FIRMWARE=~/a.bin. A name with spaces is one image if that file exists.
 IMAGES  = $(FIRMWARE:~/%=$(HOME)/%)
 FILES   = $(if $(shell test -f '$(IMAGES)' && echo y),--firmware '$(IMAGES)',$(IMAGES:%=--firmware '%'))
-ignores = $(foreach name,$1,$(if $(filter command,$(origin $(name))),$(warning $@ ignores $(name)=)))
 
 init: $(VENV)/runtime  ## write cluster.toml for the boards that are plugged in (BOARD=, ARGS=--starter)
-	$(RAFTCTL)$(call ignores,NODE) init $(PORTS) $(BOARD:%=--board %) $(ARGS)
+	$(RAFTCTL) init $(PORTS) $(BOARD:%=--board %) $(ARGS)
 
 boards: $(VENV)/runtime  ## list the boards that are plugged in
-	$(RAFTCTL)$(call ignores,NODE) boards $(PORTS) $(ARGS)
+	$(RAFTCTL) boards $(PORTS) $(ARGS)
 
 firmware: $(VENV)/firmware  ## get MicroPython (BOARD="esp32_generic ...", else those of cluster.toml)
 	$(RAFTCTL) firmware $(BOARD) $(ARGS)
@@ -183,7 +198,7 @@ deploy: $(VENV)/runtime  ## the same as up, for boards that have MicroPython
 	$(RAFTCTL) deploy $(NODE) $(PORTS) $(ARGS)
 
 status: $(VENV)/runtime  ## say whether the cluster is healthy
-	$(RAFTCTL)$(call ignores,NODE PORT) status $(ARGS)
+	$(RAFTCTL) status $(ARGS)
 
 monitor: $(VENV)/runtime  ## watch the boards' elections and what their apps print
 	$(RAFTCTL) monitor $(NODE) $(PORT:%='%') $(ARGS)
@@ -192,13 +207,13 @@ doctor: $(VENV)/runtime  ## find what is wrong with boards, and what to do
 	$(RAFTCTL) doctor $(NODE) $(PORTS) $(ARGS)
 
 selftest: $(VENV)/runtime  ## reset boards under writes, and check that none is lost
-	$(RAFTCTL)$(call ignores,NODE) selftest $(PORTS) $(ARGS)
+	$(RAFTCTL) selftest $(PORTS) $(ARGS)
 
 raftctl: $(VENV)/runtime  ## run any other command (ARGS="put settings/run_s 5")
-	$(RAFTCTL)$(call ignores,NODE PORT) $(ARGS)
+	$(RAFTCTL) $(ARGS)
 
 repl: $(VENV)/runtime  ## open the REPL of one board
-	$(RAFTCTL) repl $(or $(NODE),$(PORTS)) $(ARGS)
+	$(RAFTCTL) repl $(NODE) $(PORTS) $(ARGS)
 
 erase: $(VENV)/runtime  ## erase all of one board's flash
 	$(RAFTCTL) erase $(NODE) $(PORTS) $(ARGS)

@@ -94,7 +94,7 @@ baud_option = click.option(
 
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 
-PORT_VARIABLES = ["RAFTCTL_PORT", "ESPTOOL_PORT"]
+PORT_VARIABLE = "RAFTCTL_PORT"
 
 Command = Callable[..., None]
 
@@ -112,6 +112,8 @@ def _boards(argument: str, of_port: str, is_one: bool = False) -> Callable[[Comm
             source = click.get_current_context().get_parameter_source("names")
             if named and source is not ParameterSource.COMMANDLINE:
                 names = ()  # those of the environment are for who names none
+            elif source is ParameterSource.ENVIRONMENT:
+                click.echo(f"note: {PORT_VARIABLE} chooses {' '.join(names)}", err=True)
             found = ports_of((*named, *(names[-1:] if is_one else names)))
             if not is_one:
                 command(names=found, **others)
@@ -121,7 +123,7 @@ def _boards(argument: str, of_port: str, is_one: bool = False) -> Callable[[Comm
                 command(port=found[0] if found else None, **others)
 
         option = click.option(
-            "--port", "names", envvar=PORT_VARIABLES, show_envvar=True, multiple=True,
+            "--port", "names", envvar=PORT_VARIABLE, show_envvar=True, multiple=True,
             metavar="PORT", shell_complete=completion.found_ports, help=of_port,
         )  # fmt: skip
         complete = completion.nodes_and_ports

@@ -23,7 +23,7 @@ DEMO = sys.executable, "-m", "tests.boards.demo"
 def user_with_boards_of_their_own(tmp_path, monkeypatch):
     need_32_bits()
     monkeypatch.setenv("TMPDIR", str(tmp_path))
-    for name in "RAFTCTL_CLUSTER", "RAFTCTL_PORT", "ESPTOOL_PORT":
+    for name in "RAFTCTL_CLUSTER", "RAFTCTL_PORT":
         monkeypatch.setenv(name, str(tmp_path / name))
 
 

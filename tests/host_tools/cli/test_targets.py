@@ -55,15 +55,17 @@ def run(*arguments: str, **environment: str) -> Result:
         (["1", "--port", "socket://x:1"], {}, ["/dev/ttyUSB1", "socket://x:1"]),
         (["1"], {"RAFTCTL_PORT": "/dev/ttyUSB0"}, ["/dev/ttyUSB1"]),
         ([], {"RAFTCTL_PORT": "2"}, ["/dev/ttyUSB2"]),
+        ([], {"ESPTOOL_PORT": "/dev/ttyUSB0"}, PORTS),
         ([], {}, PORTS),
     ],
 )
 def test_several_boards_are_named_by_nodes_and_ports(
     asked: list[list[str]], arguments: list[str], environment: dict[str, str], names: list[str]
 ) -> None:
-    run("boards", *arguments, **environment)
+    result = run("boards", *arguments, **environment)
 
     assert asked[-1] == names
+    assert ("RAFTCTL_PORT chooses 2" in result.stderr) == (environment == {"RAFTCTL_PORT": "2"})
 
 
 @pytest.mark.slow_variants

@@ -145,8 +145,19 @@ def test_an_environment_with_spaces_is_refused_before_anything_is_removed(tmp_pa
     assert "without spaces" in raised.value.output and (tmp_path / "my").exists()
 
 
-def test_a_variable_that_a_target_cannot_use_gets_a_warning():
-    assert "selftest ignores NODE=" in made("-n", "selftest", "NODE=2")
+def test_each_variable_reaches_the_command_of_each_target_or_is_refused():
+    targets = {*re.findall(r"(?m)^  make (\S+)", made("help"))} - {"test-app"}  # It needs an app.
+    assert len(targets) > 25
+    for name in "NODE", "PORT", "BOARD", "FIRMWARE", "MINUTES", "ARGS", "PORTS", "node":
+        for target in targets:
+            try:
+                assert "4711" in made("-n", target, f"{name}=4711"), (name, target)
+            except subprocess.CalledProcessError as e:
+                assert f"{name}= is " in e.output, (name, target)
+
+
+def test_a_variable_may_be_for_one_of_several_targets():
+    assert "up 2" in made("-n", "firmware", "up", "NODE=2")
 
 
 def test_an_image_may_have_spaces_in_its_name(tmp_path):
