@@ -5,10 +5,11 @@ ESP-IDF's `esp_flash_partitions.h` tell the format.
 """
 
 import hashlib
+import re
 import struct
 from collections.abc import Sequence
 
-from host_tools.config.partitions import Partition
+from host_tools.config.partitions import RAFT, Partition
 
 OFFSET = 0x8000  # in the flash, for each chip
 TABLE_BYTES = 0xC00
@@ -28,11 +29,11 @@ def encode(partitions: Sequence[Partition]) -> bytes:
 
 def decode(table: bytes) -> tuple[Partition, ...] | None:
     """The partitions of a table that is whole; None if it isn't, or if there is none."""
-    end = table.find(MD5_HEAD)
-    if end < 0 or end % ENTRY.size:
-        return None
-    entries = table[:end]
-    if table[end + 16 : end + 32] != hashlib.md5(entries).digest():
+    entries = re.match(rb"(?s)(%s.{30})*" % MAGIC, table)[0]  # type: ignore[index]
+    end = table[len(entries) :][: ENTRY.size]
+    # Factory firmware of some clones has no MD5. A table of ours without one was cut off.
+    is_foreign = end == b"\xff" * ENTRY.size and RAFT.encode().ljust(16, b"\0") not in entries
+    if not entries or not (is_foreign or end == MD5_HEAD + hashlib.md5(entries).digest()):
         return None
     return tuple(
         Partition(label.rstrip(b"\0").decode("utf-8", "replace"), type, subtype, offset, size)

@@ -47,7 +47,6 @@ ERASE_MS = 45  # a sector's, as a rule (manual/esp32.md); everything stands stil
 STEP_MS = 50  # advice is rounded up to that
 
 
-
 @dataclass(frozen=True)
 class Finding:
     """severity: ERROR, WARNING or NOTE. where: a board, a pair of nodes, or the cluster."""

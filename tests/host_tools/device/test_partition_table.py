@@ -49,3 +49,10 @@ def test_what_is_not_whole_is_none() -> None:
     assert decode(b"\xff" * TABLE_BYTES) is None
     assert decode(table[: 5 * 32].ljust(TABLE_BYTES, b"\xff")) is None
     assert partition_table.OFFSET + TABLE_BYTES <= FIRST_PARTITION
+
+
+def test_the_table_of_a_factory_firmware_needs_no_md5() -> None:
+    foreign = [one for one in boards.load("esp32_generic").partitions if one.name != "raft"]
+    table = encode(foreign)[: 32 * len(foreign)].ljust(TABLE_BYTES, b"\xff")
+
+    assert decode(table) == tuple(foreign)
