@@ -32,6 +32,7 @@ from host_tools.dry_run.names import Names
 from host_tools.dry_run.surroundings import Reliance, Surroundings
 from host_tools.dry_run.values import A_COROUTINE, UNKNOWN, Operation, Values, is_of_firmware
 from host_tools.folders import FIRMWARE, PACKAGE
+from host_tools.simulation.app_library import OF_BOARDS
 from host_tools.simulation.boot import Boot
 from host_tools.testing.findings import APP_FOLDER
 from host_tools.virtual.hardware.chip import Chip
@@ -125,7 +126,8 @@ class Certainty:
     def _is_bad_import(self, error: ImportError, place: Place) -> bool:
         if isinstance(error, ModuleNotFoundError):
             return str(error.name).startswith("raft.")
-        module = self._boot.importer.modules.get(str(error.name))
+        name = str(error.name)
+        module = OF_BOARDS[name]() if name in OF_BOARDS else self._boot.importer.modules.get(name)
         aliases = (one for each in self._code.around(place) for one in getattr(each, "names", ()))
         return bool(module) and any(self._names.lacks(module, one.name) for one in aliases)
 

@@ -14,6 +14,7 @@ from host_tools.dry_run.values import is_of_firmware
 from host_tools.testing.findings import APP_FOLDER
 from host_tools.toolchain.analysis.expressions import last_name
 from host_tools.virtual.hardware.chip import Peripheral
+from host_tools.virtual.library.views import Hash
 
 BUILT_IN = "const", "execfile", "micropython"  # MicroPython knows these without an import.
 
@@ -45,7 +46,7 @@ class Names:
         """Whether that object lacks this attribute here, and on a board too."""
         if name.startswith("_") or name in self._code.stored or _has(owner, name):
             return False
-        if is_of_firmware(owner) or isinstance(owner, MethodType):
+        if is_of_firmware(owner) or isinstance(owner, MethodType | Hash):
             return True
         if isinstance(owner, ModuleType):
             if str(vars(owner).get("__file__")).startswith(APP_FOLDER):

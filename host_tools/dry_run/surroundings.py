@@ -14,6 +14,7 @@ from typing import Any, Self
 from host_tools.dry_run import stock
 from host_tools.dry_run.app_code import AppCode, callers, path_of
 from host_tools.folders import PACKAGE
+from host_tools.simulation.app_library import OF_BOARDS
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.system import module
 from host_tools.testing.findings import APP_FOLDER
@@ -22,8 +23,7 @@ from host_tools.virtual.hardware.circuit import NotImitated, Registers, SerialLi
 
 # CPython's modules of these names are like MicroPython's, and reach nothing outside.
 HOST_MODULES = {
-    "__future__", "array", "binascii", "cmath", "collections", "errno", "hashlib", "heapq", "io",
-    "math", "re", "struct",
+    "__future__", "array", "binascii", "cmath", "errno", "heapq", "io", "math", "re", "struct",
 }  # fmt: skip
 I2C_ADDRESSES = range(0x08, 0x78)
 USUAL_RANGE = 1, 100  # of a reading that declares none
@@ -168,7 +168,7 @@ class Surroundings:
         if (built_in or top) in HOST_MODULES and (built_in or importer.is_of_host(top)):
             return importlib.__import__(name.replace(top, built_in or top, 1), fromlist=fromlist)
         try:
-            if built_in != "json" and importer.is_of_host(top):
+            if built_in not in ("json", *OF_BOARDS) and importer.is_of_host(top):
                 raise ModuleNotFoundError(f"no module named {name!r}", name=name)
             found = self._import(name, globals, locals, fromlist, level)
         except ImportError as e:

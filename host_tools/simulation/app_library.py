@@ -13,6 +13,9 @@ from host_tools.virtual.library import requests, views
 
 EHOSTUNREACH = 118  # as on a board
 
+# An app may bring a fuller version of these.
+OF_BOARDS = {"collections": views.of_collections, "hashlib": views.of_hashlib}
+
 
 class Server:
     """What `asyncio.start_server` returns."""
@@ -64,6 +67,8 @@ def importing(importer: Importer, is_board: bool, clock: AppClock) -> Callable[.
     def own(name: str) -> ModuleType:
         if name == "json":
             return views.of_json(is_strict=is_board)
+        if name in OF_BOARDS:
+            return OF_BOARDS[name]()
         if name == "time":
             return app_time(importer.module(name), clock)
         plain = views.view(
@@ -85,7 +90,9 @@ def importing(importer: Importer, is_board: bool, clock: AppClock) -> Callable[.
         name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0
     ) -> Any:
         plain = name.removeprefix("u")
-        if plain in ("asyncio", "json", "time") and not level and gets_own(plain, globals or {}):
+        is_stock = is_board and plain in OF_BOARDS and importer.is_of_host(name)
+        is_changed = is_stock or plain in ("asyncio", "json", "time")
+        if is_changed and not level and gets_own(plain, globals or {}):
             return own(plain)
         try:
             return importer.import_(name, globals, locals, fromlist, level)

@@ -165,6 +165,7 @@ def _add_ticks() -> None:
     vars(asyncio).update(
         sleep_ms=lambda ms: asyncio.sleep(ms / 1000),
         ThreadSafeFlag=ThreadSafeFlag,
+        Loop=views.Loop(asyncio),
         wait_for_ms=lambda awaited, ms: asyncio.wait_for(awaited, ms / 1000),
     )
 

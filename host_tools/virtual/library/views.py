@@ -1,9 +1,13 @@
-"""Modules that show CPython's `asyncio`, `json` and `_thread` as MicroPython has them."""
+"""Modules that show some of CPython's as MicroPython has them."""
 
 import _thread
+import collections
+import hashlib
 import json
+from functools import partial
 from types import ModuleType
 
+from host_tools.virtual.hardware.arguments import as_bytes
 from host_tools.virtual.hardware.time_module import ticks_add
 from host_tools.virtual.library.streams import Stream
 
@@ -11,6 +15,7 @@ ASYNCIO = (
     "CancelledError", "Event", "Lock", "Task", "ThreadSafeFlag", "TimeoutError", "create_task",
     "current_task", "gather", "get_event_loop", "run",
 )  # fmt: skip
+COLLECTIONS = "OrderedDict", "deque", "namedtuple"
 
 
 def view(plain, names, **own) -> ModuleType:
@@ -26,6 +31,37 @@ def view(plain, names, **own) -> ModuleType:
     if names is not None:
         vars(made)["__all__"] = [*names, *own]
     return made
+
+
+class Loop:
+    """MicroPython's one event loop is a class, whose methods are static."""
+
+    def __init__(self, plain: ModuleType) -> None:
+        self._plain = plain
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self._plain.get_event_loop(), name)
+
+
+class Hash:
+    """MicroPython's have no other methods."""
+
+    def __init__(self, name: str, data: bytes | str = b"") -> None:
+        self._hash = hashlib.new(name, as_bytes(data))
+
+    def update(self, data: bytes | str) -> None:
+        self._hash.update(as_bytes(data))
+
+    def digest(self) -> bytes:
+        return self._hash.digest()
+
+
+def of_hashlib() -> ModuleType:
+    return view(hashlib, (), **{name: partial(Hash, name) for name in ("md5", "sha1", "sha256")})
+
+
+def of_collections() -> ModuleType:
+    return view(collections, COLLECTIONS)
 
 
 def of_asyncio(plain, start_server, open_connection) -> ModuleType:
@@ -49,6 +85,7 @@ def of_asyncio(plain, start_server, open_connection) -> ModuleType:
         plain, ASYNCIO, sleep=sleep, sleep_ms=sleep_ms, wait_for=wait_for, wait_for_ms=wait_for_ms,
         StreamReader=Stream, StreamWriter=Stream, start_server=start_server,
         open_connection=open_connection, new_event_loop=plain.get_event_loop, __version__=(3, 0, 0),
+        Loop=Loop(plain),
     )  # fmt: skip
 
 

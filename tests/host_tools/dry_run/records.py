@@ -19,6 +19,7 @@ from host_tools.local.supervisor import PROJECT
 from host_tools.toolchain.apps.libraries import BUILT_IN
 from host_tools.virtual.hardware.chip import Peripheral
 from host_tools.virtual.hardware.modules import IMITATED
+from host_tools.virtual.library import views
 from tests.host_tools.dry_run import operations
 from tests.support.interpreter import claimed
 
@@ -77,6 +78,7 @@ def names(folders):
                 if isinstance(one, ast.ClassDef):
                     found[one.name] |= {*defined(one.body)}
                     bases[one.name] |= {*map(ast.unparse, one.bases)}
+    found["collections"] &= {*views.COLLECTIONS}  # The stubs have CPython's names there too.
     for cls in bases:
         found[cls] |= {name for base in bases[cls] for name in found.get(base, ())}
     kept = found.keys() & (BUILT_IN | subclasses(Peripheral))

@@ -46,6 +46,8 @@ MISTAKES = {
     'node.output(26, "a")\nnode.schedule("a", every_s=60, ttl_s=5)  # here': "ttl_s",
     'node.output(26, "a")\n@node.exclusive("a", ttl_s=5)  # here\nasync def a(n): pass': "ttl_s",
     'node.output(26, "a", max_on=90)  # here': "max_on",
+    "from collections import defaultdict  # here": "defaultdict",
+    "import hashlib; hashlib.sha256('a').hexdigest()  # here": "hexdigest",
     'node.output(34, "a")  # here': "can only be an input",
     'node.schedule("a", at="6.30")  # here': "at='6.30'",
     'node.schedule("a", at="6:00", days="holidays")  # here': "days='holidays'",
@@ -158,6 +160,8 @@ WARNINGS = {
 TWO_KINDS = "probe = dht.DHT22(machine.Pin(4)) if node.id < 250 else ds18x20.DS18X20(None)"
 SOUND = [
     TIMED % 90,
+    daily("asyncio.Loop.create_task(asyncio.sleep(1))\nrelay.on()\nawait run.sleep(2)"),
+    "import hashlib, collections; collections.deque((), 4).append(hashlib.sha1('a').digest())",
     daily("pass", "first = machine.Pin(26, machine.Pin.OUT, value=0)"),
     daily("pass", '[node.output(pin, "b", proof=18) for pin in (25, 27)]'),
     daily("pass", '[node.output(n, "b", proof=n + 7, stands_in=False) for n in (25, 27)]'),
