@@ -24,7 +24,7 @@ from host_tools.device.detect import (
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.device.probe import Link, Probed
 from host_tools.ops import foundings, health, majority, quorum, verdict
-from host_tools.ops.deploy.cable import OLDEST
+from host_tools.ops.deploy.cable.cable import OLDEST
 from host_tools.ops.findings import last_failure
 from host_tools.ops.remote_logs import NETWORK
 from host_tools.ops.survey import Survey

@@ -11,7 +11,7 @@ from host_tools.device import downloads, flashing, heaps
 from host_tools.device.detect import Asked
 from host_tools.device.flashing import Attached, Flashed, FlashError, Report
 from host_tools.ops import board_setup
-from host_tools.ops.deploy import install
+from host_tools.ops.deploy.cable import install
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ from rich.console import Console
 from rich.progress import BarColumn, Progress, SpinnerColumn, TaskID, TaskProgressColumn, TextColumn
 from rich.table import Column
 
-from host_tools.ops.deploy.rollout import Report
+from host_tools.ops.deploy.job import Report
 
 BAR_WIDTH = 20  # At 80 columns, most steps then fit on the same line.
 

@@ -4,8 +4,9 @@ import tempfile
 from pathlib import Path
 
 from host_tools.ops import ota
-from host_tools.ops.deploy import network, plan
-from host_tools.ops.deploy.transfer import Transfer
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.network import network
+from host_tools.ops.deploy.network.transfer import Transfer
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import archive
 from host_tools.toolchain.firmware.linked_firmware import MAIN

@@ -13,7 +13,8 @@ from typing import Any
 
 from host_tools.client import connection, discovery, hints, sync
 from host_tools.ops import quorum
-from host_tools.ops.deploy import judge, order
+from host_tools.ops.deploy import order
+from host_tools.ops.deploy.judging import judge
 from host_tools.raftlib import client_codec
 from tests.boards.world import World
 from tests.support.waiting import PATIENCE_S

@@ -14,8 +14,7 @@ from host_tools.config.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.config.model import WIFI
 from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
-from host_tools.ops.deploy.board_files import CONFIG
-from host_tools.ops.deploy.plan import built, config_file, config_of, files, record_capacity
+from host_tools.ops.deploy.plan import CONFIG, built, config_file, config_of, files, record_capacity
 from host_tools.toolchain import building
 from tests.boards import images
 from tests.boards.rom import Flash

@@ -25,7 +25,7 @@ from host_tools.config.target import Target
 from host_tools.device import heaps
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import board_plan, client_boards
-from host_tools.ops.deploy.board_files import CONFIG
+from host_tools.ops.deploy.plan import CONFIG
 from host_tools.toolchain import building
 from host_tools.toolchain.firmware import shared_links
 from host_tools.toolchain.memory import costs

@@ -7,7 +7,7 @@ import pytest
 
 from host_tools.aio import AsyncClient
 from host_tools.config import cluster, keys
-from host_tools.ops.deploy import settings as deployment
+from host_tools.ops.deploy.checks import settings as deployment
 from host_tools.toolchain.analysis.estimate import describe
 from raft.remote import blocking
 from tests.support.backups import raftctl

@@ -8,7 +8,7 @@ import pytest
 from host_tools.client import NotCommitted, Unknown, schedules
 from host_tools.client.status import Status, parsed
 from host_tools.ops import doctor, findings, foundings, health, majority
-from host_tools.ops.deploy import network
+from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.ota import Reached
 from host_tools.ops.salvage import replay

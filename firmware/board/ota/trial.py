@@ -16,7 +16,7 @@ WELL_S = 20
 MOST_S = 120  # for all of that: the network and the other nodes may take their time
 LOW_HEAP_S = 5  # A heap may be low for so long, as during a snapshot.
 # In the version's folder: a line for each failure that the board had before, which is a prefix of
-# the task's name, a tab and the error (host_tools/ops/deploy/regressions.py)
+# the task's name, a tab and the error (host_tools/ops/deploy/judging/regressions.py)
 EXCUSED = "raft-excused.txt"
 
 

@@ -18,8 +18,9 @@ from host_tools.config.target import Target
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_plan, board_setup, capacity, memory_advice
-from host_tools.ops.deploy import hazards, key_warnings, plan
-from host_tools.ops.deploy import settings as stored_settings
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.checks import hazards, key_warnings
+from host_tools.ops.deploy.checks import settings as stored_settings
 from host_tools.toolchain import building, symbols
 from host_tools.toolchain.analysis import app_warnings, measuring, timing, tls
 from host_tools.toolchain.analysis.app_keys import Keys

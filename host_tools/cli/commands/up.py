@@ -26,8 +26,8 @@ from host_tools.device import bluetooth_memory, detect, known_faults, ports, sea
 from host_tools.device.detect import Asked, Silent
 from host_tools.ops import client_boards, ota, page
 from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.cable.preparation import flash_blank_boards, precheck
 from host_tools.ops.deploy.job import Job
-from host_tools.ops.deploy.preparation import flash_blank_boards, precheck
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.text import UNTOLD
 from host_tools.toolchain import symbols

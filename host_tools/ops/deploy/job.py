@@ -1,13 +1,18 @@
 """What a rollout knows of one board."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 from host_tools.config.cluster import Member
+from host_tools.config.tomlfile import FileError
 from host_tools.device.detect import Asked
-from host_tools.ops.deploy.outcome import Heap, ProgramError, VersionInDoubt
+from host_tools.device.flashing import FlashError
+from host_tools.device.ports import PortError
+from host_tools.device.repl import ReplError
+from host_tools.ops.capacity import TooSmall
+from host_tools.ops.deploy.outcome import DeployError, Heap, ProgramError, VersionInDoubt
 from host_tools.ops.ota import Reached
 
 # What to do, by the start of each reason for a rollback that is no fault of the app
@@ -26,6 +31,13 @@ class NotUp(Exception):
 
 class NotTried(NotUp):
     """It was left as it is, as after the program has failed elsewhere."""
+
+
+# What ends one board's job, and no other's
+TROUBLE = PortError, ReplError, FlashError, DeployError, NotUp, FileError, TooSmall
+
+# Called with whose job it is, what is being done, and its share that is done (None: unknown)
+Report = Callable[[str, str, float | None], None]
 
 
 @dataclass

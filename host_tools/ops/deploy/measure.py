@@ -15,8 +15,8 @@ from host_tools.device.heaps import Measured
 from host_tools.device.repl import Repl
 from host_tools.ops import board_plan
 from host_tools.ops.capacity import TooSmall, note_capacities, planned, replies, shrinks
-from host_tools.ops.deploy.board_files import CONFIG
 from host_tools.ops.deploy.outcome import DeployError
+from host_tools.ops.deploy.plan import CONFIG
 
 # This finds the capacity of a node that the network doesn't reach.
 ROOM_KB = f"""

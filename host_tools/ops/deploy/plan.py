@@ -1,5 +1,6 @@
 """What one board gets: its configuration, its memory plan and its files. No board is touched."""
 
+import hashlib
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -21,9 +22,7 @@ from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.config.target import PAGE_KEY, TLS_KEY
 from host_tools.device import heaps
 from host_tools.ops import board_plan, board_setup, memory_advice, page
-from host_tools.ops.deploy.board_files import CONFIG, sha256
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
-from host_tools.ops.deploy.transfer import HASH_DIGITS
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import archive, building, symbols
 from host_tools.toolchain.analysis import timing, tls
@@ -35,9 +34,15 @@ from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import page_server
 from host_tools.toolchain.memory.plan import TLS_BYTES
 
+CONFIG = "raft-node.json"
+HASH_DIGITS = 32  # as in firmware/board/ota/reuse.py
 CLIENT_WATCHDOG_MS = 60_000
 
 _compiling = Lock()  # for all boards at a time ask for the same files
+
+
+def sha256(data: bytes) -> str:
+    return hashlib.sha256(data).hexdigest()
 
 
 def files(config: Mapping[str, Any], project: Path | None = None) -> Mapping[str, bytes]:

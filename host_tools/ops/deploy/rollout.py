@@ -30,38 +30,22 @@ from host_tools.client.status import Statuses
 from host_tools.config import boards, cluster, edit
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
-from host_tools.config.tomlfile import FileError
 from host_tools.device import detect, flashing, usb
 from host_tools.device.detect import Asked, Silent
-from host_tools.device.flashing import FlashError
-from host_tools.device.ports import PortError
-from host_tools.device.repl import Repl, ReplError
+from host_tools.device.repl import Repl
 from host_tools.device.workers import Workers
 from host_tools.ops import board_plan, capacity, client_boards, ota, quorum
-from host_tools.ops.deploy import (
-    cable,
-    install,
-    measure,
-    network,
-    old_boards,
-    order,
-    output_changes,
-    output_survey,
-    plan,
-    runs,
-)
-from host_tools.ops.deploy.job import Job, NotTried, NotUp
-from host_tools.ops.deploy.judge import Judge
+from host_tools.ops.deploy import measure, order, plan, runs
+from host_tools.ops.deploy.cable import cable, install
+from host_tools.ops.deploy.cable.survey import survey
+from host_tools.ops.deploy.checks import old_boards, output_changes, output_survey
+from host_tools.ops.deploy.job import TROUBLE, Job, NotTried, NotUp, Report
+from host_tools.ops.deploy.judging.judge import Judge
+from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.outcome import DeployError, ProgramError, VersionInDoubt
-from host_tools.ops.deploy.survey import survey
 from host_tools.ops.members import apply_priorities
 from host_tools.toolchain import symbols
 from host_tools.toolchain.analysis.description import Output
-
-# Called with whose job it is, what is being done, and its share that is done (None: unknown)
-Report = Callable[[str, str, float | None], None]
-
-TROUBLE = (PortError, ReplError, FlashError, DeployError, NotUp, FileError, capacity.TooSmall)
 
 
 class Rollout:

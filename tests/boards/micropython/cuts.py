@@ -105,7 +105,7 @@ def write(files):
 
 
 class Host:
-    """What raftctl does (ops/deploy/transfer.py). most: erases of flash for one order."""
+    """What raftctl does (ops/deploy/network/transfer.py). most: erases of flash for one order."""
 
     def __init__(self, flash):
         self.most = 0

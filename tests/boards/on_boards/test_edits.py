@@ -3,9 +3,9 @@
 import pytest
 
 from host_tools.client import Client
-from host_tools.ops.deploy import network
+from host_tools.ops.deploy.network import network
+from host_tools.ops.deploy.network.transfer import Transfer
 from host_tools.ops.deploy.rollout import Rollout
-from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import Updater
 from host_tools.toolchain import building
 from tests.boards import fixed_paths

@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.device import flashing
-from host_tools.ops.deploy import output_survey
+from host_tools.ops.deploy.checks import output_survey
 from tests.boards.board import PROMPT, Board, flashed, level
 from tests.boards.images import firmware
 from tests.boards.one_board import CHIP, PORT, OneBoard, described

@@ -8,7 +8,8 @@ import pytest
 
 from host_tools.device import partition_table, romfs
 from host_tools.device.romfs import ROM
-from host_tools.ops.deploy import cable, plan
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.cable import cable
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import archive, building
 from tests.boards import images

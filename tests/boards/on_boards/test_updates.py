@@ -15,8 +15,8 @@ from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.ops import key_rotation, ota, quorum
 from host_tools.ops.deploy import plan
-from host_tools.ops.deploy.network import NO_REASON
-from host_tools.ops.deploy.transfer import Transfer
+from host_tools.ops.deploy.network.network import NO_REASON
+from host_tools.ops.deploy.network.transfer import Transfer
 from host_tools.ops.ota import UpdateError, Updater
 from host_tools.raftlib import board_requests
 from host_tools.toolchain import archive

@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from host_tools.ops.deploy.settings import tidy
+from host_tools.ops.deploy.checks.settings import tidy
 from host_tools.ui.web.owner import Owner
 from tests.host_tools.cli.running import LONG, run
 from tests.support.bridged import UNAVAILABLE, need_mosquitto, rigged

@@ -9,7 +9,7 @@ from host_tools import dry_run
 from host_tools.cli.commands import check
 from host_tools.config import cluster
 from host_tools.ops.deploy import plan
-from host_tools.ops.deploy.job_check import JobTracker
+from host_tools.ops.deploy.judging.job_check import JobTracker
 from host_tools.toolchain import building
 from tests.support import projects
 from tests.support.backups import raftctl

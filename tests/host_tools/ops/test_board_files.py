@@ -5,7 +5,8 @@ from unittest.mock import Mock
 import pytest
 
 from host_tools.device.repl import READ_S, Repl
-from host_tools.ops.deploy.board_files import sha256, synchronise
+from host_tools.ops.deploy.cable.board_files import synchronise
+from host_tools.ops.deploy.plan import sha256
 
 
 @pytest.mark.parametrize("changed", [(), ("main.py",), ("raft-node.json",)])

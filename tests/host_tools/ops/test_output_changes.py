@@ -7,9 +7,9 @@ from host_tools.client.status import Status
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.ops import ota, quorum
-from host_tools.ops.deploy import output_survey
+from host_tools.ops.deploy.checks import output_survey
+from host_tools.ops.deploy.checks.output_changes import Board, dangers, warnings
 from host_tools.ops.deploy.outcome import DeployError
-from host_tools.ops.deploy.output_changes import Board, dangers, warnings
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.toolchain import symbols
 from host_tools.toolchain.analysis.description import Output

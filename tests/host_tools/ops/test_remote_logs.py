@@ -10,8 +10,8 @@ import pytest
 from host_tools.client.status import Status, parsed
 from host_tools.config.cluster import on_desk
 from host_tools.ops import remote_logs
-from host_tools.ops.deploy import observed
-from host_tools.ops.deploy.regressions import RAISED, Problem
+from host_tools.ops.deploy.judging import observed
+from host_tools.ops.deploy.judging.regressions import RAISED, Problem
 from host_tools.raftlib import loader, messages
 from host_tools.ui.monitor import Glance
 

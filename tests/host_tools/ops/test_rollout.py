@@ -17,8 +17,11 @@ from host_tools.config.target import Target
 from host_tools.device.detect import AT_REPL, Asked
 from host_tools.device.flashing import Report
 from host_tools.ops import capacity, ota, quorum
-from host_tools.ops.deploy import cable, judge, old_boards, order, plan, runs
+from host_tools.ops.deploy import order, plan, runs
+from host_tools.ops.deploy.cable import cable
+from host_tools.ops.deploy.checks import old_boards
 from host_tools.ops.deploy.job import Job
+from host_tools.ops.deploy.judging import judge
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.raftlib import messages

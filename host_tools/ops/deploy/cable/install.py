@@ -15,7 +15,7 @@ from host_tools.device.loader import PRESS_S
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
 from host_tools.ops.deploy import plan
-from host_tools.ops.deploy.cable import LOOSEN
+from host_tools.ops.deploy.cable.cable import LOOSEN
 from host_tools.ops.deploy.job import Job, NotUp
 from host_tools.ops.deploy.outcome import ProgramError
 from host_tools.terminal import notify

@@ -8,12 +8,13 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from host_tools.ops.deploy.plan import HASH_DIGITS
 from host_tools.ops.ota import BEGIN_S, BrokenOff, UpdateError, Updater
 from host_tools.raftlib import board_requests as wire
 from host_tools.toolchain import archive
 from host_tools.toolchain.apps.app_folder import APPS
 
-LIST, HASH_DIGITS = "raft-list.new", 32  # as in firmware/board/ota/reuse.py
+LIST = "raft-list.new"  # as in firmware/board/ota/reuse.py
 # In a datagram. A heap that is nearly full, or fragmented, has free blocks only for small ones.
 DATA_BYTES, SMALL_DATA_BYTES, MIN_DATA_BYTES = 1024, 512, 128
 COPY_BYTES = 512  # that a board copies for each order

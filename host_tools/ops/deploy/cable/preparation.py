@@ -10,10 +10,10 @@ from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.workers import Workers
-from host_tools.ops.deploy import install, plan
-from host_tools.ops.deploy.job import Job
-from host_tools.ops.deploy.rollout import TROUBLE, Report
-from host_tools.ops.deploy.survey import check_board
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.cable import install
+from host_tools.ops.deploy.cable.survey import check_board
+from host_tools.ops.deploy.job import TROUBLE, Job, Report
 from host_tools.toolchain import building
 from host_tools.toolchain.errors import BuildError
 

@@ -9,11 +9,12 @@ from host_tools.device.detect import Facts
 from host_tools.device.flashing import Report
 from host_tools.device.repl import Repl
 from host_tools.device.romfs import ROM
-from host_tools.ops.deploy import boot_check
-from host_tools.ops.deploy.board_files import CONFIG, synchronise
+from host_tools.ops.deploy.cable import boot_check
+from host_tools.ops.deploy.cable.board_files import synchronise
 from host_tools.ops.deploy.job import NotTried
 from host_tools.ops.deploy.outcome import Deployed, DeployError, ProgramError
 from host_tools.ops.deploy.plan import (
+    CONFIG,
     built,
     check_format,
     check_imports,

@@ -13,7 +13,7 @@ from host_tools.device.detect import NOTHING, Asked
 from host_tools.device.repl import Repl
 from host_tools.ops import client_boards, fencing, ota, quorum
 from host_tools.ops.deploy import plan
-from host_tools.ops.deploy.output_changes import Board
+from host_tools.ops.deploy.checks.output_changes import Board
 from host_tools.toolchain import building, symbols
 from host_tools.toolchain.analysis.description import Output
 from host_tools.toolchain.errors import BuildError

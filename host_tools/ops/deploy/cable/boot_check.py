@@ -14,8 +14,8 @@ from host_tools.device.flashing import Report
 from host_tools.device.joining import WRONG_PASSWORD, remedy_for
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.repl import ReplError
+from host_tools.ops.deploy.judging.regressions import counts
 from host_tools.ops.deploy.outcome import DeployError, Heap
-from host_tools.ops.deploy.regressions import counts
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain.symbols import Symbols
 

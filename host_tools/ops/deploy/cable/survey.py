@@ -11,7 +11,8 @@ from host_tools.config.secrets_file import Secrets
 from host_tools.device import bluetooth_memory, downloads, flashing, heaps
 from host_tools.device.detect import Asked
 from host_tools.ops import board_setup
-from host_tools.ops.deploy import cable, install, measure, plan
+from host_tools.ops.deploy import measure, plan
+from host_tools.ops.deploy.cable import cable, install
 from host_tools.ops.deploy.job import Job, NotUp
 from host_tools.toolchain import symbols
 

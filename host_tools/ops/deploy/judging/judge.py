@@ -25,18 +25,19 @@ from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
 from host_tools.ops import quorum
-from host_tools.ops.deploy import network, sensors
-from host_tools.ops.deploy.baseline import Baseline
 from host_tools.ops.deploy.job import Job
-from host_tools.ops.deploy.job_check import LEADING, RUN_S, JobTracker
-from host_tools.ops.deploy.observed import (
+from host_tools.ops.deploy.judging import sensors
+from host_tools.ops.deploy.judging.baseline import Baseline
+from host_tools.ops.deploy.judging.job_check import LEADING, RUN_S, JobTracker
+from host_tools.ops.deploy.judging.observed import (
     ObservedBoard,
     can_stand_in,
     fetch_statuses,
     sampled_readings,
 )
+from host_tools.ops.deploy.judging.regressions import BUSY, Problem
+from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.outcome import DeployError
-from host_tools.ops.deploy.regressions import BUSY, Problem
 from host_tools.toolchain import symbols
 
 POLL_S = 0.4

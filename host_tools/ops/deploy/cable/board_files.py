@@ -8,7 +8,6 @@ removes the node's `config.json`. Libraries in `lib/` stay, but the app's take p
 """
 
 import base64
-import hashlib
 from collections.abc import Collection, Iterable, Mapping
 from pathlib import PurePosixPath
 
@@ -17,10 +16,10 @@ from host_tools.device.flashing import Report
 from host_tools.device.repl import CHUNK, BoardFailed, Repl
 from host_tools.device.romfs import ROM
 from host_tools.ops.deploy.outcome import DeployError
+from host_tools.ops.deploy.plan import CONFIG, sha256
 from host_tools.toolchain.apps.app_folder import APPS, BLOCK_BYTES, DATA_LIST, FAILURE_FILE
 from host_tools.toolchain.firmware.linked_firmware import MAIN
 
-CONFIG = "raft-node.json"
 OLD_CONFIG = "config.json"  # of layout 1 (manual/storage.md); now that name is the app's
 OURS_ALONE = ("raft", "board")  # anything else in these is left over from an older version
 FOLDERS = (*OURS_ALONE, APPS)
@@ -101,10 +100,6 @@ def drop(folder):
         drop(path) if kind == 0x4000 else os.remove(path)
     os.rmdir(folder)
 """
-
-
-def sha256(data: bytes) -> str:
-    return hashlib.sha256(data).hexdigest()
 
 
 def synchronise(

@@ -17,8 +17,8 @@ from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
 from host_tools.device.log_parser import Item
 from host_tools.ops.deploy import plan, runs
+from host_tools.ops.deploy.network.transfer import Transfer, room_for
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError, VersionInDoubt
-from host_tools.ops.deploy.transfer import Transfer, room_for
 from host_tools.ops.ota import ANSWER_S, BrokenOff, Reached, UpdateError, Updater
 from host_tools.raftlib import board_requests as wire
 from host_tools.toolchain import archive

@@ -10,9 +10,10 @@ from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import quorum, remote_logs
-from host_tools.ops.deploy import plan, regressions, sensors
+from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
-from host_tools.ops.deploy.regressions import CRASHED, RAISED, Problem
+from host_tools.ops.deploy.judging import regressions, sensors
+from host_tools.ops.deploy.judging.regressions import CRASHED, RAISED, Problem
 from host_tools.ops.ota import Updater
 from host_tools.raftlib import loader
 from host_tools.toolchain import building

@@ -1,0 +1,1 @@
+"""What a deployment refuses or warns of before a board is changed."""
