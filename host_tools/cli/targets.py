@@ -1,16 +1,16 @@
 """The boards that somebody names, by a port or by the number of a node."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
 from host_tools.config import cluster
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
-from host_tools.device import last_seen, ports, search
-from host_tools.device.detect import Asked, Silent
+from host_tools.device import ports, search
+from host_tools.device.detect import Asked
 from host_tools.device.ports import PortError
-from host_tools.toolchain import symbols
+from host_tools.ops.deploy.finding import are_new
 
 
 def ports_of(names: Iterable[str], file: Path, may_reset: bool = True) -> tuple[str, ...]:
@@ -45,33 +45,6 @@ def project(file: Path) -> Cluster | None:
     with suppress(FileError):
         return cluster.load(file)
     return None
-
-
-def are_new(described: Cluster, ids: Iterable[int]) -> bool:
-    """Whether this folder has seen all of these boards on USB, and has deployed to none."""
-    return all(
-        last_seen.load(described.folder, mac) and not symbols.was_deployed(described.folder, id)
-        for id in ids
-        if (mac := described.everyone[id].mac)
-    )
-
-
-def nodes_at(names: Collection[str], found: Iterable[Asked | Silent], known: Cluster) -> list[int]:
-    """The nodes of that cluster at these ports, of the boards that were found. Raises PortError."""
-    by_mac = {member.mac: member.id for member in known.everyone.values()}
-    nodes = []
-    for board in found:
-        if board.port not in names:
-            continue
-        if isinstance(board, Silent):
-            raise PortError(board.problem)
-        if board.mac not in by_mac:
-            raise PortError(
-                f"{known.path} has no board {board.mac}, which is at {board.port}: `raftctl add` "
-                "makes a new board a node"
-            )
-        nodes.append(by_mac[board.mac])
-    return nodes
 
 
 def _port_of(node: int, member: Member | None, found: list[Asked]) -> str:

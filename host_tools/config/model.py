@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import tomlkit
 
@@ -15,6 +15,9 @@ from host_tools.config.board_settings import BoardSettings
 from host_tools.config.tomlfile import FileError
 from host_tools.raftlib import udp
 from host_tools.virtual import loopback
+
+if TYPE_CHECKING:
+    from host_tools.toolchain.analysis.description import Recordings
 
 DEFAULT_FILE = "cluster.toml"
 FILE_VARIABLE = "RAFTCTL_CLUSTER"  # in the environment: another one
@@ -222,6 +225,8 @@ class Cluster:
     settings: BoardSettings = field(default_factory=BoardSettings)
     room_kb: int = 0
     clock: Clock = Clock()
+    # What dry runs have seen of its apps. No file has this, so a command has to pass it on.
+    recordings: "Recordings" = field(default_factory=dict, compare=False, repr=False)
 
     @property
     def folder(self) -> Path:

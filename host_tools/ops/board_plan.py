@@ -6,6 +6,7 @@ estimate shrinks no store. A file beside cluster.toml records that capacity for 
 
 import json
 import math
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -18,6 +19,7 @@ from host_tools.files import make_folder, write_whole
 from host_tools.ops import board_setup
 from host_tools.raftlib import kv, limits
 from host_tools.toolchain import building, symbols
+from host_tools.toolchain.analysis.description import Description
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.memory import costs, records
@@ -42,6 +44,18 @@ def assumed_kind(described: Cluster, member: Member, is_flashing: bool = False) 
     if is_flashing or not symbols.exist(described.folder, member.id):
         return replace(kind, is_released=board_setup.wants_release(described, member, kind))
     return kind
+
+
+def declared(described: Cluster, member: Member) -> Description:
+    """The member's app, which it has. Raises BuildError."""
+    app = described.app_of(member)
+    return building.declared(app, member.id, described.folder, described.recordings)
+
+
+def build(described: Cluster, member: Member, board: Collection[str]) -> Built:
+    """board: the keys of its board's configuration. Raises BuildError."""
+    app = described.app_of(member)
+    return building.build(app.get("name", ""), board, described.folder, app, described.recordings)
 
 
 def of(described: Cluster, member: Member, built: Built) -> Plan:
@@ -79,9 +93,9 @@ def own_records(described: Cluster) -> int:
     """What the records of all boards' apps take of the capacity. Each node stores them all."""
     boards = []
     for member in described.everyone.values():
-        if app := described.app_of(member):
+        if described.app_of(member):
             with suppress(BuildError):  # That board's build reports it.
-                boards.append(building.declared(app, member.id, described.folder))
+                boards.append(declared(described, member))
     size = records.of_cluster(boards)
     return size.ram + size.flash * bool(described.room_kb)
 

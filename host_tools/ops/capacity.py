@@ -23,7 +23,7 @@ from host_tools.device import heaps
 from host_tools.ops import board_plan, board_setup
 from host_tools.raftlib import admin, capacity, draw, kv, messages
 from host_tools.text import size
-from host_tools.toolchain import building, symbols
+from host_tools.toolchain import symbols
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.memory.plan import FLASH_KB, USUAL_ROOM_KB
 
@@ -86,8 +86,7 @@ def planned(described: Cluster, member: Member, kind: Board | None = None) -> Ro
     board = board_setup.node_config(described, member, kind)
     room_kb = described.room_kb or USUAL_ROOM_KB
     with suppress(BuildError):  # `deploy` will say what is wrong with the app
-        app = described.app_of(member)
-        built = building.build(app.get("name", ""), board, described.folder, app)
+        built = board_plan.build(described, member, board)
         room_kb = board_plan.of(described, member, built).room_kb
     return Room(room_kb * 1024, True, 0 if described.room_kb else FLASH_KB * 1024)
 

@@ -39,12 +39,12 @@ def new_member(node: int, fields: Mapping[str, Any]) -> Member:
     )
 
 
-def add(client: Client, member: Member) -> bool:
+def add(client: Client, described: Cluster, member: Member) -> bool:
     """Returns whether it was a member already. Raises Refused if it is too small."""
     told = quorum.membership(client)
     if member.id not in told.nodes:
         try:
-            capacity.admit(client.cluster, member, told, client.timeout)
+            capacity.admit(described, member, told, client.timeout)
         except (capacity.TooSmall, FileError) as e:
             raise Refused(str(e)) from e
     client.add_member(member)

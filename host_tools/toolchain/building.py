@@ -6,7 +6,7 @@ shipped apps are found.
 
 import json
 from collections import Counter
-from collections.abc import Collection, Hashable, Mapping
+from collections.abc import Collection, Hashable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from hashlib import sha256
@@ -20,7 +20,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.raftlib import limits
 from host_tools.toolchain.analysis import app_keys, chip_check, conflicts, estimate, pins, tls
 from host_tools.toolchain.analysis.conflicts import Conflict
-from host_tools.toolchain.analysis.description import Description, Recording
+from host_tools.toolchain.analysis.description import Description, Recording, Recordings
 from host_tools.toolchain.apps import sharing, short_names
 from host_tools.toolchain.apps.app import App, compile_app
 from host_tools.toolchain.apps.app_folder import APPS
@@ -37,9 +37,6 @@ from host_tools.virtual.hardware.specs import Spec
 
 MIN_SAVED_BYTES = 256  # by shorter names; for less, an app that fits keeps its own
 NO_FIRMWARE = Firmware({}, (), Symbols({}, ()))
-
-# What this command's dry runs have seen: by an app's main file and its table [app], and by board
-_recordings: dict[tuple[Path, str], dict[int, Recording]] = {}
 
 
 @dataclass(frozen=True)
@@ -77,13 +74,16 @@ def build(
     keys: Collection[str],
     project: Path | None = None,
     settings: Mapping[str, Any] | None = None,
+    recordings: Recordings | None = None,
 ) -> Built:
     """app: its name; empty for none. keys: of the board's configuration. Raises BuildError.
 
     settings: the board's table [app], on which the number of its declarations may depend.
     The result is kept until `forget`, so that all boards of a deployment get the same.
     """
-    return _build(app, Target.parse(keys), project, _as_key(settings or {}))
+    key = _as_key(settings or {})
+    seen = tuple((recordings or {}).get(key, {}).values())
+    return _build(app, Target.parse(keys), project, key, seen)
 
 
 def uses_tls(app: str, machine_code: str, project: Path | None = None) -> bool:
@@ -131,18 +131,23 @@ def _pins(main: Path, numbers: frozenset[tuple[str, Hashable]], chip: str) -> fr
     return pins.uses(_loaded(main, MACHINE_CODES[chip]), numbers, chip)
 
 
-def note_recording(
-    settings: Mapping[str, Any], board: int, project: Path, recording: Recording
-) -> None:
-    """Until `forget`, that dry run describes the board's app. Call it before `build`."""
-    main = main_file(settings["name"], project).resolve()
-    _recordings.setdefault((main, _as_key(settings)), {})[board] = recording
+def by_app(runs: Iterable[tuple[Mapping[str, Any], int, Recording]]) -> Recordings:
+    """runs: each board's table [app], its id, and what its dry run has seen."""
+    found: dict[str, dict[int, Recording]] = {}
+    for settings, board, recording in runs:
+        found.setdefault(_as_key(settings), {})[board] = recording
+    return found
 
 
-def declared(settings: Mapping[str, Any], board: int, project: Path | None = None) -> Description:
+def declared(
+    settings: Mapping[str, Any],
+    board: int,
+    project: Path | None = None,
+    recordings: Recordings | None = None,
+) -> Description:
     """That app on the board with that id. Compiles nothing. Raises BuildError."""
     main = main_file(settings["name"], project)
-    recording = _recordings.get((main.resolve(), _as_key(settings)), {}).get(board)
+    recording = (recordings or {}).get(_as_key(settings), {}).get(board)
     return estimate.describe(main, settings, board, recording)
 
 
@@ -163,11 +168,10 @@ def missing_of(app: str, machine_code: str, project: Path | None) -> Mapping[str
     return compile_app(main, main.parent == FIRMWARE / APPS, machine_code).missing
 
 
-def _calls(main: Path, settings: str) -> Counter[str]:
+def _calls(main: Path, settings: str, recordings: tuple[Recording, ...]) -> Counter[str]:
     """The maximum of all boards with those settings, so that they get the same deployment."""
-    recordings = [*_recordings.get((main.resolve(), settings), {}).values()] or [Recording()]
     counts = Counter[str]()
-    for number, recording in enumerate(recordings):
+    for number, recording in enumerate(recordings or [Recording()]):
         if recording not in recordings[:number]:
             counts |= estimate.describe(main, json.loads(settings), None, recording).counts
     return counts
@@ -180,7 +184,6 @@ def _loaded(main: Path, machine_code: str) -> list[Module]:
 
 def forget() -> None:
     """Let the next `build` read the app's files again."""
-    _recordings.clear()
     _build.cache_clear()
     _uses_tls.cache_clear()
     _uses_bluetooth.cache_clear()
@@ -188,7 +191,9 @@ def forget() -> None:
 
 
 @lru_cache(maxsize=32)
-def _build(name: str, board: Target, project: Path | None, settings: str) -> Built:
+def _build(
+    name: str, board: Target, project: Path | None, settings: str, recordings: tuple[Recording, ...]
+) -> Built:
     if not name and not board.has_page:
         node = cache.firmware(None, board)
         loaded = [node.files[path] for path in node.loaded]
@@ -197,7 +202,7 @@ def _build(name: str, board: Target, project: Path | None, settings: str) -> Bui
     app = compile_app(main, not name or main.parent == FIRMWARE / APPS, board.machine_code)
     if board.has_page:
         app = page_server.added_to(app)
-    app = replace(app, calls=_calls(main, settings))
+    app = replace(app, calls=_calls(main, settings, recordings))
     computes_names = features.computes_names(app.usage)
     used = features.of(app.usage, app.firmware, everything=computes_names)
     if board.has_small_heap:

@@ -57,7 +57,7 @@ def _update(house: Greenhouse, name: str) -> dict[str, float]:
     def bring() -> None:
         config = deployed.config(house.described, 1)
         reached = ota.reach(house.described, [1])[1]
-        mark, files = plan.contents(config, reached.micropython, "", house.described.folder)
+        mark, files = plan.contents(config, reached.micropython, "", house.described)
         del files[MAIN]
         began = clock.now
         with ota.Updater(reached.described) as asks:

@@ -72,7 +72,7 @@ def config(described: Cluster, node: int) -> dict[str, Any]:
 
 def build(described: Cluster, node: int) -> building.Built:
     """What is made for that node's board."""
-    return built(config(described, node), described.folder)
+    return built(config(described, node), described)
 
 
 def flash(described: Cluster, node: int, more: Mapping[str, bytes] = NOTHING) -> Path:
@@ -87,9 +87,9 @@ def deploy(described: Cluster, node: int, flash: Path, more: Mapping[str, bytes]
     """Make its file system anew; what else is in that flash stays. more: files of somebody's."""
     kind = kind_of(described, node)
     own = config(described, node)
-    made = files(own, described.folder)
+    made = files(own, described)
     contents = {**made, CONFIG: config_file(own, made), **more}
-    record_capacity(described.folder, own)
+    record_capacity(described, own)
     vfs = kind.partition(VFS)
     with tempfile.TemporaryDirectory() as folder:
         for path, data in contents.items():

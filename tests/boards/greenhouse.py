@@ -10,6 +10,7 @@ from host_tools.client import Client, ClusterError
 from host_tools.config.secrets_file import Secrets
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import Rollout
+from host_tools.ops.deploy.route import Options
 from tests.boards import callers, deployed
 from tests.boards.callers import Caller
 from tests.boards.deployed import SECRETS
@@ -74,7 +75,7 @@ class Greenhouse:
 
         def roll_out() -> None:
             rollout = Rollout(
-                self.described, secrets, None, force, False, lambda *step: None, **options
+                self.described, secrets, Options(force=force, **options), lambda *step: None
             )
             jobs.extend(rollout.run(self.described.nodes, []))
 

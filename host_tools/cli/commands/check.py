@@ -1,82 +1,39 @@
-"""`raftctl deploy --check`, and the warnings that `deploy` and `up` begin with."""
+"""`raftctl deploy --check`"""
 
 import json
-from collections.abc import Mapping
-from contextlib import suppress
-from dataclasses import replace
-from itertools import permutations
-from typing import Any, NamedTuple
+from typing import Any
 
 import click
 from rich.text import Text
 
 from host_tools import dry_run
 from host_tools.cli.options import NOT_POSSIBLE, Failure
-from host_tools.config.boards import MACHINE_CODES, Board
-from host_tools.config.cluster import AUTO, Cluster, Member
-from host_tools.config.target import Target
-from host_tools.config.tomlfile import FileError
-from host_tools.device import heaps
-from host_tools.ops import board_plan, board_setup, capacity, memory_advice
-from host_tools.ops.deploy import plan
-from host_tools.ops.deploy.checks import hazards, key_warnings
-from host_tools.ops.deploy.checks import settings as stored_settings
-from host_tools.toolchain import building, symbols
-from host_tools.toolchain.analysis import app_warnings, measuring, timing, tls
-from host_tools.toolchain.analysis.app_keys import Keys
-from host_tools.toolchain.analysis.description import Description
+from host_tools.config.cluster import Cluster
+from host_tools.ops import board_plan, memory_advice
+from host_tools.ops.deploy.checks import apps
+from host_tools.ops.deploy.checks.apps import Build
+from host_tools.toolchain import symbols
 from host_tools.toolchain.apps.usage import Need
-from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.memory.plan import HEAP, Plan
+from host_tools.toolchain.memory.plan import HEAP
 from host_tools.ui import tables
-
-REFUSED = "No board was changed. Correct the app, or pass --force if it does run on a board."
-USUAL_KIND = "esp32_generic"  # for a cluster that has no boards yet
-EXPIRY_KB = 3  # of the capacity, while any key expires: CODE_BYTES of firmware/raft/fsm/expiry.py
-
-
-class _Build(NamedTuple):
-    """What a board would get. notes: warnings."""
-
-    title: str
-    built: Built
-    memory: Plan
-    notes: list[str]
-
-    @property
-    def board(self) -> Target:
-        return self.built.board
-
-    @property
-    def is_small(self) -> bool:
-        return self.board.has_small_heap
-
-
-def warn(described: Cluster, is_flashing: bool = False) -> None:
-    """Print what is doubtful about the app. Errors are left to each node's job."""
-    with suppress(BuildError, FileError):
-        if any(map(described.app_of, described.everyone.values())):
-            notes = [note for *_, own in _builds(described, is_flashing) for note in own]
-            for note in dict.fromkeys(notes):
-                click.echo(f"warning: {note}", err=True)
 
 
 def report(described: Cluster, as_json: bool, force: bool = False) -> None:
     """Print the memory budget for each kind of board; exit with NOT_POSSIBLE if one is exceeded."""
-    notes = try_apps(described, force)
-    refuse_unequal_machines(described)
     try:
-        builds = _builds(described)
+        described, notes = apps.try_out(described, dry_run.run, force)
+        apps.refuse_unequal_machines(described)
+        builds = apps.builds(described)
+        # Boards that have never been deployed to store nothing, so none is looked for.
+        if any(
+            not n.mac or symbols.exist(described.folder, n.id) for n in described.nodes.values()
+        ):
+            apps.refuse_stored_settings(described)
     except BuildError as e:
         raise Failure(f"{e}: correct it, and check again", NOT_POSSIBLE) from e
     rows = [_as_object(build) for build in builds]
     rows[0]["warnings"] += notes
-    # Boards that have never been deployed to store nothing, so none is looked for.
-    if any(
-        not n.mac or symbols.exist(described.path.parent, n.id) for n in described.nodes.values()
-    ):
-        refuse_stored_settings(described)
     if as_json:
         click.echo(json.dumps(rows))
     else:
@@ -92,182 +49,7 @@ def report(described: Cluster, as_json: bool, force: bool = False) -> None:
         raise Failure(refusal, NOT_POSSIBLE)
 
 
-def _builds(described: Cluster, is_flashing: bool = False) -> list[_Build]:
-    """One for each kind, measured heap, capacity and app."""
-    capacity.note_capacities(described)
-    found, apps = {}, _apps(described)
-    rooms = []  # of the nodes with a small heap, in KB
-    for member in _boards(described):
-        kind = board_plan.assumed_kind(described, member, is_flashing)
-        app, keys = _inputs(described, member, kind)
-        own = app != described.app.get("name", "")
-        title = member.board + " client" * member.is_client + f" with {app or 'no app'}" * own
-        built = building.build(app, keys, described.folder, described.app_of(member))
-        is_small = built.board.has_small_heap
-        notes = list(built.notes)
-        notes += board_setup.notes(described, member, kind)
-        notes += board_setup.chip_notes(described, member, kind)
-        notes += [
-            conflict.line
-            for conflict in built.conflicts
-            if conflict.applies(member.is_client, is_small)
-        ]
-        if app:
-            notes += [*app_warnings.find(apps[member.id]), *timing.notes(described, member, apps)]
-            notes += measuring.warnings(apps[member.id])
-        memory = board_plan.of(described, member, built)
-        fresh = board_plan.fresh(described, member, built)
-        notes += filter(None, [memory_advice.warning(memory, built.board, fresh)])
-        if is_small and not member.is_client:
-            notes += _tls_notes(member.board, built, described.app_of(member))
-            rooms.append(memory.room_kb)
-        found[title, memory.room_kb, memory.node, *sorted(keys), *notes] = _Build(
-            title, built, memory, notes
-        )
-    builds = [found[key] for key in sorted(found)]
-    if rooms and min(rooms) <= EXPIRY_KB + 1:
-        for build in builds:
-            build.notes.extend([_expiry_note(min(rooms))] * build.built.has_expiry)
-    if rooms and not any(memory_advice.refusal(one.memory, one.board) for one in builds):
-        records = board_plan.own_records(described)
-        builds[0].notes.extend(filter(None, [memory_advice.store_warning(records, min(rooms))]))
-    builds[0].notes.extend(key_notes(described))
-    return builds
-
-
-def key_notes(described: Cluster) -> list[str]:
-    """Warnings about the keys of [app]. Links nothing. Raises BuildError."""
-    apps = _apps(described).values()
-    return [*dict.fromkeys(key_warnings.warnings(described, _keys(described), apps))]
-
-
-def _keys(described: Cluster) -> dict[str, Keys | None]:
-    """What each app reads of [app], by its name. Raises BuildError."""
-    codes = {
-        app["name"]: MACHINE_CODES[heaps.kind_of(described, member).chip]
-        for member in _boards(described)
-        if (app := described.app_of(member))
-    }
-    return {app: building.keys_of(app, code, described.folder) for app, code in codes.items()}
-
-
-def _expiry_note(room_kb: int) -> str:
-    left = "too little for a single one" if room_kb <= EXPIRY_KB else "1 KB for all keys"
-    return (
-        f"the app writes keys with `ttl_s`, whose code takes {EXPIRY_KB} KB of the {room_kb} KB "
-        f"for keys and values; that leaves {left}: do without `ttl_s`, or make room "
-        "(`raftctl manual limits`)"
-    )
-
-
-def _boards(described: Cluster) -> list[Member]:
-    """Until the cluster has boards, one of the usual kind for each of its apps."""
-    everyone, shared = described.everyone, described.app.get("name", "")
-    if members := [member for member in everyone.values() if member.mac]:
-        return members
-    own = [m for m in everyone.values() if described.app_of(m).get("name", "") != shared]
-    ids = sorted(everyone.keys() - {member.id for member in own}) if own else [1]
-    usual = [Member(id, AUTO, 0, 0, board=USUAL_KIND) for id in ids[:1]]
-    return usual + [replace(member, board=member.board or USUAL_KIND) for member in own]
-
-
-def _apps(described: Cluster) -> dict[int, Description]:
-    """By board. Raises BuildError."""
-    settings = {member.id: described.app_of(member) for member in _boards(described)}
-    return {
-        board: building.declared(app, board, described.folder)
-        for board, app in settings.items()
-        if app
-    }
-
-
-def record_apps(described: Cluster) -> list[dry_run.Outcome]:
-    """Run each board's app in the simulator, so that this command plans by what it declares."""
-    building.forget()
-    outcomes = dry_run.run(described, _boards(described))
-    for member, outcome in outcomes.items():
-        app = described.app_of(member)
-        building.note_recording(app, member.id, described.folder, outcome.recording)
-    return [*outcomes.values()]
-
-
-def try_apps(described: Cluster, force: bool) -> list[str]:
-    """Record the apps, and return the warnings of their dry runs.
-
-    Raises Failure for a certain mistake, and ClusterFileError for the time zone.
-    """
-    described.clock.require_rule()
-    outcomes = record_apps(described)
-    mistakes = [line for outcome in outcomes for line in outcome.mistakes]
-    errors: list[str] = []
-    with suppress(BuildError):  # the build reports it
-        apps = _apps(described)
-        for app in apps.values():
-            mistakes += [*measuring.mistakes(app), *app_warnings.mistakes(app)]
-        errors += timing.errors(described, apps)
-        errors += hazards.errors(described, apps)
-        errors += key_warnings.errors(described, _keys(described), apps.values())
-    mistakes = [*dict.fromkeys(mistakes)]
-    errors += [*mistakes, REFUSED] if mistakes and not force else []
-    if errors:
-        raise Failure("\n".join(dict.fromkeys(errors)), NOT_POSSIBLE)
-    return [*mistakes, *dict.fromkeys(line for outcome in outcomes for line in outcome.warnings)]
-
-
-def refuse_stored_settings(described: Cluster) -> None:
-    """Raises Failure if the new apps couldn't read a stored value."""
-    with suppress(BuildError):  # that node's job reports it
-        if errors := stored_settings.errors(described, _apps(described).values()):
-            raise Failure("\n".join(errors), NOT_POSSIBLE)
-
-
-def tidy_settings(described: Cluster, deployed: list[int]) -> None:
-    """After a deployment to those boards."""
-    with suppress(BuildError):
-        apps = _apps(described)
-        stored_settings.tidy(described, {board: apps.get(board) for board in deployed})
-
-
-def _inputs(described: Cluster, member: Member, kind: Board) -> tuple[str, frozenset[str]]:
-    """The app and the board, for `building.build`."""
-    board = plan.board_config(described, member, kind)
-    return described.app_of(member).get("name", ""), frozenset(board)
-
-
-def refuse_unequal_machines(described: Cluster) -> None:
-    """Raises Failure if a node lacks another's state machine: its first command would stop it."""
-    nodes = [node for node in described.nodes.values() if node.mac]
-    with suppress(BuildError):  # that node's job reports it
-        apps = _apps(described)
-        found = {node.id: _machines(apps[node.id]) if node.id in apps else set() for node in nodes}
-        for one, other in permutations(found, 2):
-            if lacking := found[one] - found[other]:
-                raise Failure(
-                    f"the app of node {one} has the state machine {min(lacking)}, and that of node "
-                    f"{other} doesn't: every node needs all of them; add it there too",
-                    NOT_POSSIBLE,
-                )
-
-
-def _machines(app: Description) -> set[str]:
-    """The names of its state machines. One that is unknown counts as that app's alone."""
-    name, calls = app.settings["name"], app.node_calls("machine")
-    names = {repr(call.name) if call.name else f"with a computed name in {name}" for call in calls}
-    if any(call.arguments.get("machine") for call in app.node_calls("__init__")):
-        names.add(f"that replaces the store in {name}")
-    return names
-
-
-def _tls_notes(kind: str, built: Built, settings: Mapping[str, Any]) -> list[str]:
-    """For a node without PSRAM."""
-    return [
-        f"{sign}, but TLS needs 33 KB of the radio's memory, which a node without PSRAM "
-        f"({kind}) can't spare: {memory_advice.MORE_MEMORY}"
-        for sign in [*built.uses_tls, *tls.in_settings(settings)][:1]
-    ]
-
-
-def _as_object(build: _Build) -> dict[str, Any]:
+def _as_object(build: Build) -> dict[str, Any]:
     built, memory, is_small = build.built, build.memory, build.is_small
     from_board = [
         f"{by.file} {'imports' if by.need == Need.CERTAIN else 'may import'} {module}, which is "
@@ -287,7 +69,7 @@ def _as_object(build: _Build) -> dict[str, Any]:
     }
 
 
-def _print(build: _Build) -> None:
+def _print(build: Build) -> None:
     memory = build.memory
     rows = [("node", memory.node), *memory.modules.items()]
     if build.is_small:

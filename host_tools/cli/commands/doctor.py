@@ -11,7 +11,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from host_tools.cli.commands import check
+from host_tools import dry_run
 from host_tools.cli.options import (
     NEGATIVE,
     NOT_POSSIBLE,
@@ -33,6 +33,7 @@ from host_tools.device.probe import Probed, Report, examine
 from host_tools.ops import capacity, hardware_report, health, survey
 from host_tools.ops import doctor as judging
 from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.doctor import ERROR, NOTE, WARNING, Finding, Pair
 from host_tools.ops.survey import Survey
@@ -169,13 +170,13 @@ def _marks(
         return {}, [Finding(WARNING, "cluster", what, remedy)]
     marks = {}
     if any(board.asked.is_running for board in examined):
-        check.record_apps(described)  # A mark depends on the memory plan.
+        described = apps.record(described, dry_run.run)[0]  # A mark depends on the memory plan.
     for board in examined:
         member = judging.member_of(board, described)
         if member and board.asked.is_running:
             kind = boards.load(member.board, project=described.folder)
             config = plan.config_of(described, member, kind, secrets)
-            marks[member.id] = plan.mark(config, board.asked.micropython, described.folder)
+            marks[member.id] = plan.mark(config, board.asked.micropython, described)
     return marks, []
 
 

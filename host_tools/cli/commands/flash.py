@@ -8,7 +8,7 @@ from pathlib import Path
 
 import click
 
-from host_tools.cli import completion, prompts, targets
+from host_tools.cli import completion, prompts
 from host_tools.cli.options import (
     NOT_POSSIBLE,
     Failure,
@@ -25,6 +25,7 @@ from host_tools.device.flashing import Flashed, FlashError, InUse
 from host_tools.device.ports import PortError
 from host_tools.device.repl import ReplError
 from host_tools.device.workers import Workers
+from host_tools.ops.deploy import finding
 from host_tools.ops.flasher import Flasher
 from host_tools.terminal import is_somebody_there
 from host_tools.ui import tables
@@ -113,7 +114,7 @@ def flash(
             if names or not described:
                 found = detect.ask_all(present)
             else:
-                are_new = targets.are_new(described, described.everyone)
+                are_new = finding.are_new(described, described.everyone)
                 found = search.members(described, described.everyone, present, are_new=are_new)
             macs = [b.mac for b in found if isinstance(b, Asked)] if names else [*flasher.members]
             found = prompts.settle(found, macs, yes, backup, file)

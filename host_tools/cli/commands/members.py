@@ -10,8 +10,8 @@ from typing import Any
 import click
 from rich.table import Table
 
+from host_tools import dry_run
 from host_tools.cli import completion, prompts
-from host_tools.cli.commands import check
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import (
     NOT_COMMITTED,
@@ -31,6 +31,7 @@ from host_tools.device import last_seen, ports, search
 from host_tools.device.detect import Asked
 from host_tools.ops import members as procedures
 from host_tools.ops import quorum
+from host_tools.ops.deploy.checks import apps
 from host_tools.text import UNTOLD, duration
 from host_tools.toolchain import symbols
 from host_tools.ui import tables
@@ -243,9 +244,10 @@ def promote(node: int, cluster_file: Path, timeout: float) -> None:
 
 def _add(client: Client, member: Member) -> bool:
     """Return whether it was a member already."""
-    if member.mac:
-        check.record_apps(client.cluster)  # Its capacity depends on what its app declares.
-    return procedures.add(client, member)
+    described = client.cluster
+    if member.mac:  # Its capacity depends on what its app declares.
+        described = apps.record(described, dry_run.run)[0]
+    return procedures.add(client, described, member)
 
 
 def _membership_for(new: Member, client: Client) -> Membership:

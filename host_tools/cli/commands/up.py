@@ -3,17 +3,18 @@
 import json
 import sys
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import click
 from rich.table import Table
 
-from host_tools.cli import completion, one_cable, prompts, targets
+from host_tools import dry_run
+from host_tools.cli import completion, one_cable, prompts
 from host_tools.cli.commands import check
 from host_tools.cli.options import (
     NOT_POSSIBLE,
-    Failure,
     baud_option,
     cluster_option,
     json_option,
@@ -22,15 +23,13 @@ from host_tools.cli.options import (
 from host_tools.compat import is_terminal
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import Cluster
-from host_tools.device import bluetooth_memory, detect, known_faults, ports, search, usb
-from host_tools.device.detect import Asked, Silent
-from host_tools.ops import client_boards, ota, page
-from host_tools.ops.deploy import plan
-from host_tools.ops.deploy.cable.preparation import flash_blank_boards, precheck
+from host_tools.device import bluetooth_memory, known_faults
+from host_tools.device.detect import Silent
+from host_tools.ops import page
+from host_tools.ops.deploy import procedure
 from host_tools.ops.deploy.job import Job
-from host_tools.ops.deploy.rollout import Rollout
+from host_tools.ops.deploy.route import Options
 from host_tools.text import UNTOLD
-from host_tools.toolchain import symbols
 from host_tools.ui import tables
 from host_tools.ui.progress import reporting
 
@@ -116,10 +115,10 @@ def up(
     others, unless the app fails: then they keep their version. The exit status is 2 if any board
     failed.
     """
-    _roll_out(
-        nodes, cluster_file, names, firmwares, yes, backup, force, change_outputs, cut_runs,
-        at_once, as_json, baud, no_app,
-    )  # fmt: skip
+    described = cluster.load(cluster_file)
+    options = Options(True, firmwares, baud, force, at_once, change_outputs, cut_runs)
+    described = described.without_apps() if no_app else described
+    _deploy(described, nodes, names, options, yes, backup, as_json)
 
 
 @click.command()
@@ -169,69 +168,37 @@ def deploy(
     A change of an output's lock or safe level is refused if it could close two relays at once. So
     is a new declaration of a setting that doesn't allow its stored value.
     """
+    described = cluster.load(cluster_file)
     if only_check:
-        return check.report(cluster.load(cluster_file), as_json, force)
-    _roll_out(
-        nodes, cluster_file, names, None, yes, backup, force, change_outputs, cut_runs, at_once,
-        as_json,
-    )  # fmt: skip
+        return check.report(described, as_json, force)
+    options = Options(
+        force=force, at_once=at_once, change_outputs=change_outputs, cut_runs=cut_runs
+    )
+    _deploy(described, nodes, names, options, yes, backup, as_json)
 
 
-def _roll_out(
+def _deploy(
+    described: Cluster,
     named: Sequence[str],
-    cluster_file: Path,
     names: Sequence[str],
-    firmwares: Sequence[Path] | None,
+    options: Options,
     yes: bool,
     backup: Path | None,
-    force: bool,
-    change_outputs: bool,
-    cut_runs: bool,
-    at_once: bool,
     as_json: bool,
-    baud: int = ports.FLASH_BAUD,
-    no_app: bool = False,
 ) -> None:
-    described = cluster.load(cluster_file)
-    if no_app:
-        described = described.without_apps()
-    nodes = [int(name) for name in named if name.isdecimal()]
-    places = [usb.pin(name) for name in named if not name.isdecimal()]
-    _check(nodes, described)
-    secrets = plan.secrets_of(described)
-    for warning in check.try_apps(described, force):
-        click.echo(f"warning: {warning}", err=True)
-    try:
-        found = _find(described, nodes, places, names, is_flashing=firmwares is not None)
-        nodes += targets.nodes_at([usb.current(place) for place in places], found, described)
-    except ports.PortError as e:
-        raise Failure(str(e), NOT_POSSIBLE) from e
-    nodes = nodes or _all_boards(described, found, is_flashing=firmwares is not None)
-    macs = [described.everyone[node].mac for node in nodes]
-    found = prompts.settle(found, macs, yes, backup, cluster_file)
     console = tables.console()
-    jobs = [] if firmwares is None else precheck(described, nodes, found, firmwares)
-    if not jobs or not all(job.problem for job in jobs):
-        _announce_build(jobs)
-        with reporting(console, as_json) as report:
-            flashed = flash_blank_boards(jobs, described, secrets, firmwares or (), baud, report)
-        check.refuse_unequal_machines(described)
-        check.refuse_stored_settings(described)
-        check.warn(described, is_flashing=firmwares is not None)
-        with reporting(console, as_json) as report:
-            rollout = Rollout(
-                described, secrets, firmwares, force, at_once, report, baud,
-                change_outputs=change_outputs, cut_runs=cut_runs,
-                warn=lambda line: click.echo(f"warning: {line}", file=sys.stderr),
-            )  # fmt: skip
-            jobs = rollout.run(nodes, found, flashed)
+    user = procedure.User(
+        lambda line: click.echo(f"warning: {line}", file=sys.stderr),
+        lambda found, macs: prompts.settle(found, macs, yes, backup, described.path),
+        _announce_build,
+        partial(reporting, console, as_json),
+    )
+    jobs, found = procedure.deploy(described, named, names, options, dry_run.run, user)
     failed = [job for job in jobs if job.problem]
-    changed = [job for job in jobs if job.written and job.address and not job.problem]
-    check.tidy_settings(described, [job.member.id for job in changed])
     for job in jobs:
         for note in [note for note in job.notes if note not in job.untried]:
             click.echo(f"warning: {job.member.title}: {note}", err=True)
-    if firmwares is not None:
+    if options.is_flashing:
         faults = known_faults.among((job.member.title, job.micropython, _chip(job)) for job in jobs)
         for fault, where in faults.items():
             click.echo(f"note: {where}: {fault.what}: {fault.remedy}", err=True)
@@ -255,8 +222,8 @@ def _roll_out(
         for line in [*map(_told, failed), *silent]:
             click.echo(line, err=True)
         on_cable = [job for job in jobs if job.asked]
-        if firmwares is not None and on_cable and not any(job.problem for job in on_cable):
-            if line := one_cable.next_step(described, found, at_once):
+        if options.is_flashing and on_cable and not any(job.problem for job in on_cable):
+            if line := one_cable.next_step(described, found, options.at_once):
                 click.echo(line)
     if on_trial := [job.member.title for job in jobs if job.is_on_trial]:
         click.echo(f"note: {', '.join(on_trial)}: {ON_TRIAL}", err=True)
@@ -264,35 +231,6 @@ def _roll_out(
         click.echo(f"note: {line}", err=True)
     if failed:
         raise SystemExit(NOT_POSSIBLE)
-
-
-def _find(
-    described: Cluster, nodes: list[int], places: list[str], names: Sequence[str], is_flashing: bool
-) -> search.Found:
-    """places: the ports among the arguments. names: those of --port. Raises PortError."""
-
-    def is_client_online(id: int) -> bool:
-        if described.clients[id].sleeps:
-            return symbols.was_deployed(described.folder, id)
-        return bool(client_boards.status(described, id))
-
-    def are_online(ids: list[int]) -> bool:
-        absent = described.nodes.keys() & ids
-        if is_flashing or not all(map(is_client_online, {*ids} - absent)):
-            return False
-        return not absent or ota.reach(described, absent).keys() >= absent
-
-    wanted = nodes or [*described.everyone]
-    are_new = targets.are_new(described, wanted)
-    if names or places and not nodes:
-        found = detect.ask_all([*places, *names], is_flashing, are_new)
-        search.remember(described, found)
-        return found
-    on_usb = ports.candidates() if is_flashing else ports.found()
-    others = [usb.pin(name) for name in ports.distinct([*places, *on_usb]) if name not in places]
-    found = detect.ask_all(places, is_flashing) if places else []
-    found += search.members(described, wanted, others, is_flashing, are_new, are_online)
-    return detect.each_once(found)
 
 
 def _announce_build(checked: Sequence[Job]) -> None:
@@ -304,41 +242,12 @@ def _announce_build(checked: Sequence[Job]) -> None:
         click.echo("Building the firmware. That can take half a minute the first time.", err=True)
 
 
-def _all_boards(
-    described: Cluster, found: Sequence[Asked | Silent], is_flashing: bool
-) -> list[int]:
-    """Their ids, without the clients that sleep out of reach: each may take long to wake."""
-    plugged_in = {board.mac for board in found if isinstance(board, Asked)}
-    members = [member for member in described.everyone.values() if member.mac]
-    asleep = [member.id for member in members if member.sleeps and member.mac not in plugged_in]
-    if asleep:
-        ids = " ".join(map(str, asleep))
-        how = "plug them in" if is_flashing else f"`raftctl deploy {ids}` waits until they wake"
-        click.echo(f"warning: clients that sleep are left out: {how}", err=True)
-    return sorted(member.id for member in members if member.id not in asleep)
-
-
-def _check(nodes: Sequence[int], described: Cluster) -> None:
-    known = ", ".join(map(str, sorted(described.everyone)))
-    for node in nodes:
-        if node not in described.everyone:
-            raise Failure(
-                f"{described.path} has no node {node}: its nodes are {known}", NOT_POSSIBLE
-            )
-    if not described.has_boards:
-        raise Failure(
-            f"{described.path} is a cluster of this machine (`raftctl node --id 1`): for boards, "
-            "plug them in and run `raftctl init`, which keeps the app and your settings",
-            NOT_POSSIBLE,
-        )
-
-
 def _chip(job: Job) -> str:
     """Empty if the board wasn't found."""
     if job.asked:
         return job.asked.chip
     if job.reached and job.config:
-        return boards.load(job.member.board, project=job.project).chip
+        return boards.load(job.member.board, project=job.cluster.folder).chip
     return ""
 
 

@@ -5,7 +5,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from host_tools.config.cluster import Member
+from host_tools.client.status import Status
+from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device.detect import Asked
 from host_tools.device.flashing import FlashError
@@ -46,7 +47,9 @@ class Job:
 
     member: Member
     app: str = ""  # its name
-    project: Path = field(default=Path(), kw_only=True)  # the folder of cluster.toml
+    cluster: Cluster = field(
+        default_factory=lambda: Cluster(Path(), "", {}), kw_only=True, repr=False
+    )
 
     # Where the board is: on a cable (`asked`), or else in the network (`reached`)
     asked: Asked | None = field(default=None, repr=False)
@@ -64,6 +67,7 @@ class Job:
     was_up: bool = False  # it runs that plan already, and isn't touched
 
     # What was done
+    is_prepared: bool = False  # It was blank, and was flashed before the rollout.
     flashed: tuple[str, ...] = ()
     wiped: bool = False
     old_boot: str = ""  # the name under which another program's boot.py was set aside
@@ -91,6 +95,24 @@ class Job:
     @property
     def was_running(self) -> bool:
         return bool(self.reached or self.asked and self.asked.is_running)
+
+    @property
+    def is_found(self) -> bool:
+        return bool(self.reached or self.asked)
+
+    @property
+    def is_busy(self) -> bool:
+        return bool(self.reached and self.reached.is_busy)
+
+    @property
+    def had_vote(self) -> bool:
+        found = self.reached or self.asked
+        return bool(found and found.has_vote)
+
+    @property
+    def status(self) -> Status | None:
+        """Its whole status when the network reached it."""
+        return self.reached.status if self.reached and not self.is_busy else None
 
     @property
     def old_mark(self) -> str:

@@ -45,20 +45,21 @@ def sha256(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()
 
 
-def files(config: Mapping[str, Any], project: Path | None = None) -> Mapping[str, bytes]:
+def files(config: Mapping[str, Any], described: Cluster | None = None) -> Mapping[str, bytes]:
     """All that goes onto a board with that configuration, by its path there. Raises DeployError."""
-    return archive.packed(built(config, project).files)
+    return archive.packed(built(config, described).files)
 
 
-def built(config: Mapping[str, Any], project: Path | None = None) -> Built:
+def built(config: Mapping[str, Any], described: Cluster | None = None) -> Built:
     """What was made for a board with that configuration. Raises DeployError.
 
-    project: the folder of cluster.toml; None if the app is a shipped one.
+    described: None if the app is a shipped one.
     """
     with _compiling:
         try:
             app, board = _app_of(config), config.get("board", {})
-            return building.build(app.get("name", ""), board, project, app)
+            folder, seen = (described.folder, described.recordings) if described else (None, None)
+            return building.build(app.get("name", ""), board, folder, app, seen)
         except BuildError as e:
             raise DeployError(f"{e}: correct it, and deploy again") from e
 
@@ -68,32 +69,33 @@ def _app_of(config: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in config.get("app", {}).items() if key != page.SETTING}
 
 
-def outputs(app: Mapping[str, Any], board: int, project: Path) -> frozenset[Output]:
-    """app: its name and settings; empty for none."""
+def outputs(described: Cluster, member: Member) -> frozenset[Output]:
     with _compiling, suppress(BuildError):  # `built` reports that
-        if app:
-            return building.declared(app, board, project).outputs
+        if described.app_of(member):
+            return board_plan.declared(described, member).outputs
     return frozenset()
 
 
-def record(folder: Path, config: Mapping[str, Any], deployed: str, has_run: bool = True) -> None:
+def record(
+    described: Cluster, config: Mapping[str, Any], deployed: str, has_run: bool = True
+) -> None:
     """Keep the symbols, outputs and capacity of that deployment; see `symbols.save`."""
-    guarded = outputs(_app_of(config), config["id"], folder)
-    app = _app_hash(config, folder)
-    known = built(config, folder).symbols
-    symbols.save(folder, config["id"], deployed, known, has_run, guarded, app)
-    record_capacity(folder, config)
+    guarded = outputs(described, described.everyone[config["id"]])
+    app = _app_hash(config, described)
+    known = built(config, described).symbols
+    symbols.save(described.folder, config["id"], deployed, known, has_run, guarded, app)
+    record_capacity(described, config)
 
 
-def record_capacity(folder: Path, config: Mapping[str, Any]) -> None:
+def record_capacity(described: Cluster, config: Mapping[str, Any]) -> None:
     if "room_kb" in config:
-        inputs = board_plan.inputs(built(config, folder))
-        board_plan.save(folder, config["id"], board_plan.Kept(config["room_kb"], inputs))
+        inputs = board_plan.inputs(built(config, described))
+        board_plan.save(described.folder, config["id"], board_plan.Kept(config["room_kb"], inputs))
 
 
-def _app_hash(config: Mapping[str, Any], project: Path) -> str:
+def _app_hash(config: Mapping[str, Any], described: Cluster) -> str:
     """Unlike `mark`, this covers only code and the app's settings, not the list of nodes."""
-    code = {path: sha256(data) for path, data in built(config, project).files.items()}
+    code = {path: sha256(data) for path, data in built(config, described).files.items()}
     app = config.get("app") and _app_of(config)
     return sha256(json.dumps([app, code], sort_keys=True).encode())[:8]
 
@@ -124,7 +126,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
     # A board starts the page's server as its app, which has no name if there is no other.
     if app := described.app_of(member) or ({"name": ""} if described.page_port(member) else {}):
         config |= app_settings.config(app)
-        made = built(config, described.folder)
+        made = built(config, described)
         if made.entry != f"apps.{app['name']}":
             config["entry"] = made.entry
         if PAGE_KEY in config["board"]:
@@ -137,7 +139,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         if made.shared:
             config["shared"] = list(made.shared)
     if "small_heap" in config["board"]:
-        memory = board_plan.of(described, member, built(config, described.folder))
+        memory = board_plan.of(described, member, built(config, described))
         config |= memory.heap_config() | ({} if member.is_client else memory.store_config())
     elif kind.state_kb != NODE_STATE_KB and not member.is_client:
         config["state_kb"] = kind.state_kb
@@ -169,7 +171,7 @@ def _uses_tls(app: Mapping[str, Any], kind: Board, project: Path) -> bool:
     return False
 
 
-def mark(config: Mapping[str, Any], micropython: str, project: Path) -> str:
+def mark(config: Mapping[str, Any], micropython: str, described: Cluster) -> str:
     """What tells one deployment from another, without what must not be told. Nodes that differ in
     their number alone have the same.
 
@@ -182,16 +184,16 @@ def mark(config: Mapping[str, Any], micropython: str, project: Path) -> str:
     if "credential" in config:
         public["credential"] = {**config["credential"], "key": ""}
     parts = [micropython, json.dumps(public, sort_keys=True)]
-    parts += [f"{path} {sha256(data)}" for path, data in sorted(files(config, project).items())]
+    parts += [f"{path} {sha256(data)}" for path, data in sorted(files(config, described).items())]
     return sha256("\n".join(parts).encode())[:8]
 
 
 def contents(
-    config: Mapping[str, Any], micropython: str, firmware_mark: str, project: Path
+    config: Mapping[str, Any], micropython: str, firmware_mark: str, described: Cluster
 ) -> tuple[str, dict[str, bytes]]:
     """What tells that deployment, and all its files by their paths. Raises DeployError."""
-    deployed = f"{mark(config, micropython, project)}.{firmware_mark}"
-    made = files(config, project)
+    deployed = f"{mark(config, micropython, described)}.{firmware_mark}"
+    made = files(config, described)
     return deployed, {**made, CONFIG: config_file({**config, "deployed": deployed}, made)}
 
 
@@ -203,21 +205,21 @@ def config_file(config: Mapping[str, Any], made: Mapping[str, bytes]) -> bytes:
     return json.dumps(first | rest, ensure_ascii=False).encode()
 
 
-def too_large(config: Mapping[str, Any], project: Path, has_romfs: bool = False) -> str:
+def too_large(config: Mapping[str, Any], described: Cluster, has_romfs: bool = False) -> str:
     """Why the app doesn't fit into the heap of its kind of board; empty if it does."""
     board = {**config["board"], "romfs": True} if has_romfs else config["board"]
-    made = built({**config, "board": board}, project)
+    made = built({**config, "board": board}, described)
     return memory_advice.refusal(made.memory, made.board)
 
 
 def check_imports(
-    port: str, config: Mapping[str, Any], absent: Sequence[str], project: Path
+    port: str, config: Mapping[str, Any], absent: Sequence[str], described: Cluster
 ) -> tuple[str, ...]:
     """A warning for modules that the board lacks, and that the app may never import.
 
     Raises ProgramError if it certainly imports one.
     """
-    missing = built(config, project).missing
+    missing = built(config, described).missing
     if needed := [module for module in absent if missing[module].need == Need.CERTAIN]:
         raise ProgramError(libraries.remedy(port, needed, missing[needed[0]].file))
     return tuple(

@@ -1,16 +1,15 @@
-"""Makes boards the nodes of a cluster: flashed if need be, deployed, up.
+"""Restarts the boards with a new version, so that their cluster goes on.
 
-1. Refuse an unsafe change of outputs (output_changes.py). Survey every board, and make its plan
-   (survey.py). Refuse a cluster that is too old (old_boards.py), and a board that would have too
-   little room.
+1. Refuse an unsafe change of outputs. Survey every board, and make its plan. Refuse a cluster that
+   is too old, and a board that would have too little room.
 2. Bring up the boards on which no node runs, all at the same time.
-3. Restart the running nodes one by one, the leader last, so that the cluster goes on (order.py).
-   Each restarts between two runs of its schedules (runs.py). Then apply changed priorities.
+3. Restart the running nodes one by one, the leader last (order.py). Each restarts between two runs
+   of its schedules (runs.py). Then apply changed priorities.
 4. Bring up the client boards.
 
 Before each restart and at the end, the boards that have the new version are judged (judge.py).
 
-A board on USB is deployed to by cable, any other over the network.
+A board on USB is deployed to by cable, any other over the network (route.py).
 
 Whether a node may found a cluster is not for the file alone to say: one that a running cluster
 doesn't know waits until it is added, or else new boards could make a second cluster of their own.
@@ -20,74 +19,53 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
-from typing import Any
 
-from host_tools.client import ClusterError, address_book, busy
+from host_tools.client import ClusterError, address_book
 from host_tools.client.membership import Membership
-from host_tools.client.overview import foreign_of
 from host_tools.client.status import Statuses
-from host_tools.config import boards, cluster, edit
+from host_tools.config import cluster, edit
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
-from host_tools.device import detect, flashing, usb
+from host_tools.device import flashing
 from host_tools.device.detect import Asked, Silent
-from host_tools.device.repl import Repl
 from host_tools.device.workers import Workers
-from host_tools.ops import board_plan, capacity, client_boards, ota, quorum
-from host_tools.ops.deploy import measure, order, plan, runs
-from host_tools.ops.deploy.cable import cable, install
-from host_tools.ops.deploy.cable.survey import survey
-from host_tools.ops.deploy.checks import old_boards, output_changes, output_survey
+from host_tools.ops import capacity, quorum
+from host_tools.ops.deploy import order, plan, runs
+from host_tools.ops.deploy.cable import install
+from host_tools.ops.deploy.cable.route import CableRoute
+from host_tools.ops.deploy.checks import output_changes, output_survey
+from host_tools.ops.deploy.checks.old_boards import OldBoards
 from host_tools.ops.deploy.job import TROUBLE, Job, NotTried, NotUp, Report
 from host_tools.ops.deploy.judging.judge import Judge
 from host_tools.ops.deploy.network import network
-from host_tools.ops.deploy.outcome import DeployError, ProgramError, VersionInDoubt
+from host_tools.ops.deploy.network.route import NetworkRoute, mark_foreign
+from host_tools.ops.deploy.outcome import ProgramError, VersionInDoubt
+from host_tools.ops.deploy.route import Options, Route, Turn
 from host_tools.ops.members import apply_priorities
 from host_tools.toolchain import symbols
-from host_tools.toolchain.analysis.description import Output
 
 
 class Rollout:
-    """secrets: with keys and Wi-Fi. firmwares: images of MicroPython to flash where they differ
-    from the board's, beside those that were downloaded; None flashes nothing.
-
-    force: also deploy to boards that seem up to date, and an app that seems too large.
-    at_once: restart all running nodes at the same time. change_outputs: accept an unsafe change of
-    outputs. cut_runs: restart a board during a long run that can't be resumed.
-    """
+    """secrets: with keys and Wi-Fi."""
 
     def __init__(
         self,
         described: Cluster,
         secrets: Secrets,
-        firmwares: Sequence[Path] | None,
-        force: bool,
-        at_once: bool,
+        options: Options,
         report: Report,
-        baud: int = flashing.BAUD,
-        change_outputs: bool = False,
-        cut_runs: bool = False,
         warn: Callable[[str], None] = lambda line: None,
     ) -> None:
-        self._warn = warn
-        self._baud = baud
         self._cluster = described
-        self._secrets = secrets
-        self._firmwares = firmwares
-        self._force = force
-        self._may_change_outputs = change_outputs
-        self._may_cut_runs = cut_runs
-        self._at_once = at_once
+        self._options = options
         self._report_as = report
-        self._judge = Judge(described, force)
+        self._warn = warn
+        self._old_boards = OldBoards(described, options.at_once)
+        self._cable = CableRoute(secrets, options, self._old_boards)
+        self._network = NetworkRoute(secrets, options, self._old_boards)
+        self._judge = Judge(described, options.force)
         self._interrupted: set[int] = set()  # the boards whose runs have taken too long to await
         self._flashed: dict[int, Job] = {}
-        self._asked: dict[int, Asked] = {}  # the nodes' boards on USB
-        self._has_new_nodes = False  # whether a status has shown a version that isn't too old
-        self._known: set[int] = set()  # the nodes whose status has told their version
-        self._replaced: set[int] = set()  # those that are deployed to by cable, all at once
-        self._refusal = ""  # why no board may get this version
         self._unrecorded: list[Job] = []  # Their boards were on trial, and may still roll back.
 
     def run(
@@ -100,14 +78,13 @@ class Rollout:
         """
         self._flashed = {job.member.id: job for job in flashed}
         asked = {board.mac: board for board in found if isinstance(board, Asked)}
-        self._asked = {i: asked[m.mac] for i, m in self._cluster.nodes.items() if m.mac in asked}
         for member in self._cluster.everyone.values():
             if member.mac in asked:
                 self._note_address(member, asked[member.mac].address)
         wanted = list(dict.fromkeys(nodes))
         outputs = output_survey.survey(self._cluster, wanted, asked)
         danger = next(output_changes.dangers(outputs), "")
-        if danger and not self._may_change_outputs:
+        if danger and not self._options.change_outputs:
             return [self._refused(node, asked, danger) for node in wanted]
         for line in output_changes.announcements(outputs):
             self._warn(line)
@@ -115,14 +92,16 @@ class Rollout:
         try:
             jobs = self._run_nodes(members, asked) if members else []
             if not members:
-                self._check_versions([], capacity.replies(self._cluster, self._cluster.nodes)[0])
+                self._old_boards.learn(
+                    [], capacity.replies(self._cluster, self._cluster.nodes)[0], asked
+                )
             jobs += self._run_clients([i for i in wanted if i not in members], asked)
             self._judge.finish(partial(self._report_as, ""))
             self._roll_back_trials()
         finally:
             for job in self._unrecorded:
                 if not job.has_rolled_back:
-                    plan.record(job.project, job.config, job.mark)
+                    plan.record(job.cluster, job.config, job.mark)
             self._judge.record()
         if self._judge.culprit and self._judge.culprit.member.id not in wanted:
             jobs.append(self._judge.culprit)
@@ -145,24 +124,24 @@ class Rollout:
         jobs = self._find_nodes(nodes, asked, members)
         self._each(jobs, self._survey)
         statuses, short = self._replies(jobs, asked, members)
-        self._check_versions(jobs, statuses)
+        self._old_boards.learn(jobs, statuses, asked)
         self._plan_busy(jobs, statuses, short)
-        foreign = _mark_foreign(jobs, statuses)
+        foreign = mark_foreign(jobs, statuses)
         if members or short:
             self._check_rooms(jobs, statuses, short)
 
         self._judge.note_before([*jobs, *self._updated_earlier(nodes)])
-        running = [] if self._at_once else order.one_by_one(jobs, members, self._judge.rank)
+        running = [] if self._options.at_once else order.one_by_one(jobs, members, self._judge.rank)
         others = [job for job in jobs if job not in running]
         seen = {board.node for board in asked.values() if board.has_vote and board.node}
-        seen |= {job.member.id for job in jobs if job.reached and job.reached.has_vote}
+        seen |= {job.member.id for job in jobs if job.had_vote and not job.asked}
         voters = members.voters if members else self._cluster.voters
         seen |= {node for node in short if node in voters and not short[node].recovery_index}
         majority = order.Majority(self._cluster, seen - foreign)
 
         is_led = bool(running) and majority.voters().can_lead
-        self._each(others, self._check_update)
-        self._each(others, self._install)
+        self._each(others, lambda job: self._route(job).check(job))
+        self._each(others, self._prepare)
         for batch in self._batches(others, [job for job in jobs if job.was_up]):
             self._each(batch, lambda job: self._deploy(job, is_led and not job.is_stranger))
         majority.seen |= {job.member.id for job in others if job.has_vote} - foreign
@@ -189,22 +168,14 @@ class Rollout:
         jobs = [self._job(client, asked) for client in clients]
 
         def bring_up(job: Job) -> None:
-            if job.asked is None and self._firmwares is None:
-                self._config(job.member)  # build now: a board that sleeps doesn't wait for that
-                if job.member.sleeps:
-                    self._reporter(job)("waiting until it wakes", None)
-                job.reached = client_boards.reach(self._cluster, job.member.id)
-            if job.reached and job.reached.status.is_on_trial:
-                network.await_earlier_trials(
-                    job.reached.described, [job.member.id], self._reporter(job)
-                )
-                job.reached = client_boards.reach(self._cluster, job.member.id)
+            if not (job.is_found or self._options.is_flashing):
+                self._network.find_client(job, self._reporter(job))
             self._survey(job)
             self._judge.note_before([job])
             if not job.was_up:
-                self._check_update(job)
+                self._route(job).check(job)
                 self._await_turn(job, None, self._reporter(job))
-                self._install(job)
+                self._prepare(job)
                 self._deploy(job, is_led=False)
 
         for batch in self._batches(jobs):
@@ -230,17 +201,16 @@ class Rollout:
                 founders = []
         edit.set_founders(self._cluster.path, founders)
         has_apps = any(map(self._cluster.app_of, self._cluster.everyone.values()))
-        edited = cluster.load(self._cluster.path)
+        edited = replace(cluster.load(self._cluster.path), recordings=self._cluster.recordings)
         self._cluster = edited if has_apps else edited.without_apps()
 
     def _find_nodes(
         self, nodes: list[int], asked: Mapping[str, Asked], members: Membership | None
     ) -> list[Job]:
         jobs = [self._job(node, asked) for node in nodes]
-        absent = [job.member.id for job in jobs if job.asked is None and job.member.mac]
-        reached = ota.reach(self._cluster, absent) if absent and self._firmwares is None else {}
+        if not self._options.is_flashing:
+            self._network.find_nodes(self._cluster, jobs)
         for job in jobs:
-            job.reached = reached.get(job.member.id)
             if members:
                 job.is_stranger = job.member.id not in members.nodes
             else:
@@ -254,18 +224,19 @@ class Rollout:
             for i in self._cluster.nodes
             if i not in wanted and symbols.before(self._cluster.folder, i)
         ]
-        reached = ota.reach(self._cluster, others) if others else {}
-        jobs = [replace(self._job(node, {}), reached=one) for node, one in reached.items()]
+        jobs = [self._job(node, {}) for node in others]
+        self._network.find_nodes(self._cluster, jobs)
         for job in jobs:
-            self._each([job], self._survey)
+            if job.is_found:
+                self._each([job], self._survey)
         return [job for job in jobs if job.was_up]
 
     def _job(self, node: int, asked: Mapping[str, Asked]) -> Job:
         member = self._cluster.everyone[node]
         app = self._cluster.app_of(member).get("name", "")
         if early := self._flashed.get(node):
-            return replace(early, member=member, app=app)
-        return Job(member, app, asked.get(member.mac), project=self._cluster.folder)
+            return replace(early, member=member, app=app, cluster=self._cluster)
+        return Job(member, app, asked.get(member.mac), cluster=self._cluster)
 
     def _refused(self, node: int, asked: Mapping[str, Asked], danger: str) -> Job:
         job = self._job(node, asked)
@@ -274,7 +245,7 @@ class Rollout:
         return job
 
     def _survey(self, job: Job) -> None:
-        survey(job, self._cluster, self._secrets, self._firmwares, self._force)
+        self._route(job).survey(job)
 
     def _replies(
         self, jobs: list[Job], asked: Mapping[str, Asked], told: Membership | None
@@ -284,59 +255,19 @@ class Rollout:
             return {}, {}
         if told:
             nodes = {i for i, one in told.nodes.items() if (one.heard_ms or 0) <= quorum.ALIVE_MS}
-            nodes |= {job.member.id for job in jobs if not (job.asked or job.reached)}
+            nodes |= {job.member.id for job in jobs if not job.is_found}
         else:
             idle = {mac for mac, board in asked.items() if not board.takes_part}
             nodes = {i for i, member in self._cluster.nodes.items() if member.mac not in idle}
         return capacity.replies(self._cluster, nodes) if nodes else ({}, {})
 
-    def _check_versions(self, jobs: list[Job], statuses: Statuses) -> None:
-        """Refuse the deployment if a status shows an old node that would run beside new ones."""
-        known = {**statuses, **{job.member.id: job.reached.status for job in jobs if job.reached}}
-        self._known = set(known)
-        if self._at_once:
-            self._replaced = {job.member.id for job in jobs if job.asked and not job.problem}
-        old = {node for node, status in known.items() if old_boards.is_old(status)}
-        self._has_new_nodes = len(old) < len(known)
-        self._refuse_old(old)
-
-    def _check_stopped(self, job: Job, repl: Repl) -> None:
-        """The same for a board whose status was out of reach. Raises NotTried, ReplError."""
-        node = job.member.id
-        # Another node's former board is no part of this cluster, and its start will say so.
-        if node in self._known or not (job.asked and job.asked.node == node):
-            return
-        if old_boards.has_old_checkpoint(repl):
-            mark = job.asked.deployed
-            alike = {i for i, one in self._asked.items() if one.is_running and one.deployed == mark}
-            self._refuse_old({node, *alike})
-            self._stop_if_doubted()
-
-    def _refuse_old(self, nodes: set[int]) -> None:
-        if left := nodes - self._replaced:
-            self._refusal = old_boards.refusal(self._cluster, left, self._has_new_nodes)
-
     def _plan_busy(self, jobs: list[Job], statuses: Statuses, short: Statuses) -> None:
-        """A busy board is planned by what this folder knows of it, and surveyed in its turn."""
-
-        def make_plan(job: Job) -> None:
-            node = job.member.id
-            if node not in busy.detailed(short) or self._firmwares is not None:
-                raise NotUp(busy.explained([node], "it was left as it is: plug it in"))
-            job.reached = ota.Reached(short[node], self._cluster, (self._cluster,), is_busy=True)
-            board_plan.note_status(self._cluster, job.member, short[node])
-            job.config = self._config(job.member)
-
+        """Look again for the boards that were too busy for the survey."""
+        replied = {*short} if self._options.is_flashing else {*short, *statuses}
         for job in jobs:
-            if job.asked or job.reached or not job.member.mac:
-                continue
-            if job.member.id in short:
-                job.problem = ""  # The survey hasn't found it.
-                self._each([job], make_plan)
-            elif (status := statuses.get(job.member.id)) and self._firmwares is None:
-                job.problem = ""  # It was busy only during the survey.
-                job.reached = ota.Reached(status, self._cluster, (self._cluster,))
-                self._each([job], self._survey)
+            if job.member.mac and not job.is_found and job.member.id in replied:
+                job.problem = ""
+                self._each([job], lambda job: self._network.find_busy(job, statuses, short))
 
     def _check_rooms(self, jobs: list[Job], statuses: Statuses, short: Statuses) -> None:
         """Leave members as they are that would get too little room for the cluster's state."""
@@ -344,14 +275,14 @@ class Rollout:
         def check(job: Job) -> None:
             node = job.member.id
             room = capacity.configured(job.config)
-            # A snapshot could take a busy board's radio, so `_deploy` first frees its app's heap.
-            may_compact = node in {*statuses, *short} and not (job.reached and job.reached.is_busy)
+            # A snapshot could take a busy board's radio, so its route first frees its app's heap.
+            may_compact = node in {*statuses, *short} and not job.is_busy
             try:
                 if capacity.shrinks(statuses, short, node, room) and may_compact:
                     self._reporter(job)("writing a snapshot", None)
                     capacity.compact(self._cluster, node)
             except capacity.TooSmall:
-                if not self._force:
+                if not self._options.force:
                     raise
 
         for job in jobs:
@@ -362,37 +293,26 @@ class Rollout:
 
     def _restart(self, job: Job, majority: order.Majority) -> None:
         """Deploy to a running node, and wait until it has a leader again."""
-        node = job.member.id
-        self._check_update(job)
+        node, route = job.member.id, self._route(job)
+        route.check(job)
         self._judge.note_before([job])
-        if job.reached and not job.reached.is_busy:  # It may get its files before its turn.
+        if route.waits_by_itself(job):  # It may get its files before its turn.
             majority.release(node, self._reporter(job))
         else:
             self._await_turn(job, majority, self._reporter(job))
-        if not job.reached:  # over the network it goes on if the deployment fails
+        if not route.can_roll_back:
             majority.down.add(node)
-        self._install(job)
+        self._prepare(job)
         self._deploy(job, not job.is_stranger, majority)
         majority.down.discard(node)
         if job.has_vote:
             majority.seen.add(node)
 
-    def _check_update(self, job: Job) -> None:
-        if job.reached:
-            self._check_reached(job.member.id, job.reached)
-            network.check(job.reached, job.config, self._cluster.folder, self._force)
-
-    def _check_reached(self, node: int, reached: ota.Reached) -> None:
-        """For a client board, and a node that was busy at first. Raises NotTried."""
-        if not reached.is_busy and old_boards.is_old(reached.status):
-            self._refuse_old({node})
-            self._stop_if_doubted()
-
     def _await_turn(
         self, job: Job, majority: order.Majority | None, report: flashing.Report
     ) -> None:
         """Return when the version has shown no fault, and the board is needed for nothing."""
-        if not self._at_once:
+        if not self._options.at_once:
             self._release(job, majority, report)
             if self._await_gap(job, report):  # The cluster may have changed meanwhile.
                 self._release(job, majority, report)
@@ -404,77 +324,43 @@ class Rollout:
             majority.release(job.member.id, report)
 
     def _stop_if_doubted(self) -> None:
-        if self._refusal:
-            raise NotTried(f"it was left as it is: {self._refusal}")
-        if (culprit := self._judge.culprit) and not self._at_once:
+        self._old_boards.check()
+        if (culprit := self._judge.culprit) and not self._options.at_once:
             what = "the app fails" if culprit.is_app_blamed else "the update didn't succeed"
             raise NotTried(f"it was left as it is: {what} on {culprit.member.title}")
 
     def _await_gap(self, job: Job, report: flashing.Report) -> bool:
         has_given_up = job.member.id in self._interrupted
-        if not job.was_running or has_given_up and self._may_cut_runs:
+        if not job.was_running or has_given_up and self._options.cut_runs:
             return False
         port = job.asked.port if job.asked else ""
         gap = runs.await_gap(
-            self._cluster, job.member.id, report, self._may_cut_runs, has_given_up, port
+            self._cluster, job.member.id, report, self._options.cut_runs, has_given_up, port
         )
         job.notes += tuple(note for note in gap.notes if note not in job.notes)
         if gap.notes:
             self._interrupted.add(job.member.id)
         return gap.has_waited
 
-    def _install(self, job: Job) -> None:
-        if early := self._flashed.get(job.member.id):
-            job.port, job.micropython = early.port, early.micropython
-            return
-        install.take_over(job, is_flashing=self._firmwares is not None)
-        if self._firmwares is not None:
-            check = partial(self._check_stopped, job)
-            install.install(job, self._force, self._baud, self._reporter(job), check)
+    def _prepare(self, job: Job) -> None:
+        self._route(job).prepare(job, self._reporter(job))
+
+    def _on_stopped(self, job: Job) -> None:
+        if not self._options.at_once and job.was_running:
+            self._judge.await_takeover(job, self._reporter(job))
+            self._stop_if_doubted()
 
     def _deploy(self, job: Job, is_led: bool, majority: order.Majority | None = None) -> None:
-        report, folder = self._reporter(job), self._cluster.path.parent
-
-        def refit(repl: Repl, facts: detect.Facts) -> Mapping[str, Any]:
-            self._check_stopped(job, repl)
-            if not self._at_once and job.was_running:
-                self._judge.await_takeover(job, report)
-                self._stop_if_doubted()
-            if self._outputs(job) and not self._may_change_outputs:
-                self._check_levels(job, output_survey.recorded(repl))
-            measure.measure(repl, facts, self._cluster, job.member, self._force)
-            job.config = self._config(job.member)
-            return job.config
-
-        if job.reached and job.reached.is_busy:
-            report("restarting without its app", None)
-            job.reached, planned = network.without_app(job.reached, job.member.id), job.config
-            self._check_reached(job.member.id, job.reached)
-            survey(job, self._cluster, self._secrets, None, force=True)
-            # Only the whole status has the capacity, which the node keeps.
-            has_grown = job.config.get("room_kb", 0) > planned.get("room_kb", 0)
-            ignored = dict.fromkeys(("room_kb", "heap_loan", "thread_stack") if has_grown else ())
-            if {**job.config, **ignored} != {**planned, **ignored}:
-                raise DeployError("its memory differs from what was planned for: deploy again")
-            node, room = job.member.id, capacity.configured(job.config)
-            with suppress(capacity.TooSmall):  # `_check_rooms` has judged that.
-                if capacity.shrinks({node: job.reached.status}, {}, node, room):
-                    report("writing a snapshot", None)
-                    capacity.compact(self._cluster, node)
-        if job.reached:
-            guidance = network.Guidance(
-                self._judge.excused(job),
-                partial(self._await_turn, job, majority),
-                partial(self._check_remote_levels, job, job.reached),
-                partial(self._judge.may_leave, job),
-            )
-            done = network.deploy(job.reached, job.config, report, folder, guidance)
-        else:
-            done = cable.deploy(
-                job.port, job.config, job.member.mac, job.firmware_mark, report, folder, is_led,
-                self._force, refit, self._judge.excused(job),
-            )  # fmt: skip
-            job.port = usb.current(job.port)
+        route = self._route(job)
+        turn = Turn(
+            self._reporter(job),
+            is_led,
+            partial(self._judge.excused, job),
+            partial(self._await_turn, job, majority),
+            partial(self._on_stopped, job),
+            partial(self._judge.may_leave, job),
+        )
+        done = route.deploy(job, turn)
         job.written, job.removed, job.has_vote = done.written, done.removed, done.has_vote
         job.address, job.heap, job.notes = done.address, done.heap, job.notes + done.notes
         self._note_address(job.member, done.address)
@@ -483,33 +369,10 @@ class Rollout:
         job.room_kb = job.config.get("room_kb")
         job.mark, job.is_on_trial = done.mark, done.is_on_trial
         if done.failure:
-            raise job.roll_back(done.failure) if job.reached else job.fail(done.failure)
+            raise job.roll_back(done.failure) if route.can_roll_back else job.fail(done.failure)
         if job.is_on_trial:
             self._unrecorded.append(job)
-        elif job.reached:
-            plan.record(folder, job.config, job.mark)
         self._judge.watch(job)
-
-    def _outputs(self, job: Job) -> frozenset[Output]:
-        return plan.outputs(self._cluster.app_of(job.member), job.member.id, job.project)
-
-    def _check_levels(self, job: Job, olds: Iterable[Output]) -> None:
-        """NVS has the safe levels even if the board's status doesn't. Raises DeployError."""
-        outputs = self._outputs(job)
-        for old in olds:
-            if danger := output_changes.level_change(old, outputs):
-                raise DeployError(f"it was left as it is: {danger}")
-
-    def _check_remote_levels(self, job: Job, reached: ota.Reached, levels: list[int]) -> None:
-        """levels: see `network.Guidance`. Raises DeployError."""
-        if self._may_change_outputs or not (outputs := self._outputs(job)):
-            return
-        olds = output_survey.reported(self._cluster, job.member, reached)
-        self._check_levels(job, [*(olds or ()), *output_survey.decoded(levels)])
-        if olds is None:  # The survey may have relied on a stale record for the locks.
-            job.notes += tuple(
-                output_changes.warnings(output_changes.Board(job.member.id, None, outputs))
-            )
 
     def _roll_back_trials(self) -> None:
         """Take a faulty app off the boards that are still on trial, the latest first."""
@@ -517,17 +380,19 @@ class Rollout:
         if not (culprit and culprit.is_app_blamed):
             return
         for job in reversed(self._unrecorded):
-            if not (job.reached and job.is_on_trial and job.app == culprit.app):
+            if not (job.is_on_trial and job.app == culprit.app):
                 continue
             with suppress(NotUp):
                 majority.release(job.member.id, self._reporter(job))
                 self._reporter(job)("rolling back", None)
-                job.has_rolled_back = network.roll_back(job.reached, job.member.id, job.mark)
-                job.is_on_trial = False
+                self._network.roll_back(job)
             if job.has_rolled_back and not job.problem:
                 job.problem = f"it was rolled back: the app fails on {culprit.member.title}"
 
     # Helpers
+
+    def _route(self, job: Job) -> Route:
+        return self._network if job.reached else self._cable
 
     def _each(self, jobs: list[Job], step: Callable[[Job], None]) -> None:
         """Do the step for all jobs that aren't done, in parallel. An error ends that job."""
@@ -553,7 +418,7 @@ class Rollout:
                 list(pool.map(attempt, left))
 
     def _batches(self, jobs: list[Job], up: Iterable[Job] = ()) -> Iterable[list[Job]]:
-        return [jobs] if self._at_once else order.batches(jobs, up)
+        return [jobs] if self._options.at_once else order.batches(jobs, up)
 
     def _reporter(self, job: Job) -> flashing.Report:
         return partial(self._report_as, job.member.title)
@@ -562,19 +427,3 @@ class Rollout:
         """Clients ask there first, so that they need no broadcast."""
         if member.host == cluster.AUTO:
             address_book.save(self._cluster.path, member.id, address)
-
-    def _config(self, member: Member) -> dict[str, Any]:
-        kind = boards.load(member.board, project=self._cluster.folder)
-        return plan.config_of(self._cluster, member, kind, self._secrets)
-
-
-def _mark_foreign(jobs: list[Job], statuses: Statuses) -> set[int]:
-    """Returns the nodes of another founding. `statuses` may lack them, as no leader hears them."""
-    reached = {
-        job.member.id: job.reached.status for job in jobs if job.reached and not job.reached.is_busy
-    }
-    foreign = set(foreign_of({**reached, **statuses}))
-    for job in jobs:
-        if job.reached and job.member.id in foreign:
-            job.reached = replace(job.reached, is_foreign=True)
-    return foreign

@@ -52,12 +52,16 @@ class Call:
 class Recording:
     """What a dry run has seen of an app."""
 
-    calls: tuple[Call, ...] = ()
+    calls: tuple[Call, ...] = field(default=(), hash=False)
     # The first so many calls came before the app read anything that may differ on a real board.
     certain: int = 0
     is_whole: bool = False  # The app started its node before it read any such thing.
     tried: frozenset[str] = frozenset()  # the jobs that have run; "" stands for `leader_only`
-    switched: Mapping[int, bool] = field(default_factory=dict)  # by pin: whether by on() or off()
+    # By pin: whether by on() or off()
+    switched: Mapping[int, bool] = field(default_factory=dict, hash=False)
+
+
+Recordings = Mapping[str, Mapping[int, Recording]]  # by a table [app] as JSON, and by board
 
 
 @dataclass(frozen=True)

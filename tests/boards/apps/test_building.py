@@ -7,11 +7,11 @@ import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
-from host_tools.cli.commands.check import warn
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.config.target import Target
 from host_tools.device.log_parser import Item
 from host_tools.ops import memory_advice
+from host_tools.ops.deploy.checks import apps
 from host_tools.raftlib import FIRMWARE, limits
 from host_tools.toolchain import building
 from host_tools.toolchain.errors import BuildError
@@ -208,13 +208,13 @@ def test_tls_is_a_warning_without_psram(tmp_path, program, sign):
 
 @pytest.mark.parametrize("kind, warns", [("esp32_generic", True), ("esp32_psram", False)])
 @pytest.mark.usefixtures("unlinked")
-def test_deploy_warns_of_https_in_the_settings_unless_there_is_psram(tmp_path, capsys, kind, warns):
+def test_deploy_warns_of_https_in_the_settings_unless_there_is_psram(tmp_path, kind, warns):
     running.write(tmp_path, "", before=NODE, after="node.run()\n")
     app = {"name": "mine", "urls": ["https://example.org"]}
 
-    warn(deployed.cluster(tmp_path, 1, app, kind_name=kind))
+    warned = apps.warnings(deployed.cluster(tmp_path, 1, app, kind_name=kind), False)
 
-    assert ("setting `urls` names an address with https://" in capsys.readouterr().err) == warns
+    assert ("setting `urls` names an address with https://" in str(warned)) == warns
 
 
 def test_tls_on_a_client_board_is_no_warning_and_has_a_sound_budget(tmp_path):

@@ -8,6 +8,7 @@ import pytest
 from host_tools.config import cluster
 from host_tools.ops import client_boards
 from host_tools.ops.deploy.rollout import Rollout
+from host_tools.ops.deploy.route import Options
 from host_tools.raftlib import messages, seal
 from tests.boards import boot, clients, deployed
 from tests.boards.board import PSRAM_HEAP
@@ -24,7 +25,7 @@ def deploy(site, number, old, new):
     """Edit cluster.toml, and deploy to that board over the network."""
     path = site.described.path
     path.write_text(path.read_text().replace(old, new))
-    rollout = Rollout(cluster.load(path), deployed.SECRETS, None, False, False, lambda *step: None)
+    rollout = Rollout(cluster.load(path), deployed.SECRETS, Options(), lambda *step: None)
     (job,) = site.do(lambda: rollout.run([number], []))
     return job
 

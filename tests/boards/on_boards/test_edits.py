@@ -6,6 +6,7 @@ from host_tools.client import Client
 from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.network.transfer import Transfer
 from host_tools.ops.deploy.rollout import Rollout
+from host_tools.ops.deploy.route import Options
 from host_tools.ops.ota import Updater
 from host_tools.toolchain import building
 from tests.boards import fixed_paths
@@ -181,11 +182,11 @@ def test_an_edit_may_move_the_only_sensor_to_a_later_board(house):
 
 def test_what_a_version_has_caused_on_one_board_keeps_it_from_the_others(house):
     edit(house.described.folder, task=f"await asyncio.sleep(28); {SLIP}")
-    rollout = Rollout(house.described, SECRETS, None, False, False, lambda *step: None)
+    rollout = Rollout(house.described, SECRETS, Options(), lambda *step: None)
     house.do(lambda: rollout.run([1], []))
     pass_time(house, 10)
 
-    rollout = Rollout(house.described, SECRETS, None, False, False, lambda *step: None)
+    rollout = Rollout(house.described, SECRETS, Options(), lambda *step: None)
     house.do(lambda: rollout.run([2], []))
     assert "TypeError" in house.deploy()[0].problem
     assert restarts(house) == [1, 0, 0]

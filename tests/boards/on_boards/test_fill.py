@@ -53,9 +53,9 @@ def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
 
     more = config("")["room_kb"] + 1
     assert config(f"room_kb = {more}")["room_kb"] == more
-    assert not plan.too_large(config(f"room_kb = {more}"), tmp_path)
+    assert not plan.too_large(config(f"room_kb = {more}"), described)
     largest = config("room_kb = 24")
-    planned, board = plan.built(largest, tmp_path).memory, Target.parse(largest["board"])
+    planned, board = plan.built(largest, described).memory, Target.parse(largest["board"])
     assert "lower `room_kb`" in memory_advice.warning(planned, board, planned)
 
 
@@ -64,4 +64,4 @@ def test_a_capacity_that_the_heap_has_no_room_for_is_refused(tmp_path):
     text = described.path.read_text("utf-8").replace("[cluster]\n", "[cluster]\nroom_kb = 24\n")
     chosen = replace(cluster.parse(described.path, text), app=described.app)
 
-    assert "lower `room_kb`" in plan.too_large(deployed.config(chosen, 1), tmp_path)
+    assert "lower `room_kb`" in plan.too_large(deployed.config(chosen, 1), chosen)

@@ -10,12 +10,12 @@ import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
-from host_tools.cli.commands.check import warn
 from host_tools.client import Client
 from host_tools.config import cluster
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import capacity
 from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.outcome import Heap
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import building
@@ -94,9 +94,7 @@ def house(tmp_path):
 
 
 @pytest.mark.parametrize("has_record", [True, False])
-def test_a_node_keeps_its_capacity_until_its_app_changes(
-    house, tmp_path, monkeypatch, capsys, has_record
-):
+def test_a_node_keeps_its_capacity_until_its_app_changes(house, tmp_path, monkeypatch, has_record):
     before = building.build("mine", running.BOARD, tmp_path).memory
     worse = before.free + before.max_loan - 8192 - 5000  # which leaves a reserve of 5,000 bytes
     monkeypatch.setattr(costs, "CHIP_ALLOWANCE", costs.CHIP_ALLOWANCE + worse)
@@ -107,8 +105,9 @@ def test_a_node_keeps_its_capacity_until_its_app_changes(
     assert [job.problem for job in house.deploy()] == [""]
 
     assert house.status()["room"] == 8192
-    house.do(lambda: warn(house.described))
-    assert "keeps its capacity of 8 KB" in capsys.readouterr().err
+    warned = []
+    house.do(lambda: warned.extend(apps.warnings(house.described, False)))
+    assert "keeps its capacity of 8 KB" in str(warned)
     assert deployed.config(replace(house.described, room_kb=3), 1)["room_kb"] == 3
     grown = deployed.cluster(tmp_path, 2, house.described.app)
     assert deployed.config(grown, 2)["room_kb"] == 8, "a board of the same kind can replace it"
@@ -147,20 +146,19 @@ def with_a_reading(folder, jobs):
 def test_an_app_whose_keys_have_no_room_is_refused_in_its_own_terms(tmp_path):
     described = replace(with_a_reading(tmp_path, 11), room_kb=2)
 
-    refusal = plan.too_large(deployed.config(described, 1), tmp_path)
+    refusal = plan.too_large(deployed.config(described, 1), described)
 
     assert "for 1 reading, 11 jobs" in refusal and "raise it to 4" in refusal
     assert "ttl_s" not in refusal
 
 
 @pytest.mark.usefixtures("unlinked")
-def test_a_chosen_capacity_has_to_leave_the_owner_a_kb(tmp_path, capsys):
+def test_a_chosen_capacity_has_to_leave_the_owner_a_kb(tmp_path):
     described = with_a_reading(tmp_path, 5)
 
-    warn(replace(described, room_kb=2))
-    assert capsys.readouterr().err.count("raise `room_kb` in cluster.toml to 3") == 1
-    warn(replace(described, room_kb=3))
-    assert "room_kb" not in capsys.readouterr().err
+    two, three = (str(apps.warnings(replace(described, room_kb=kb), False)) for kb in (2, 3))
+
+    assert two.count("raise `room_kb` in cluster.toml to 3") == 1 and "room_kb" not in three
 
 
 def test_an_update_is_rolled_back_if_no_further_one_could_start(house, tmp_path):

@@ -7,6 +7,7 @@ import pytest
 from host_tools.client import Client
 from host_tools.config.model import BOTH, ESPNOW, WIFI
 from host_tools.ops.deploy.rollout import Rollout
+from host_tools.ops.deploy.route import Options
 from tests.boards import callers, deployed, outages
 from tests.boards.callers import Caller
 from tests.boards.outages import site_in, start
@@ -146,7 +147,7 @@ def test_a_rolling_deploy_over_the_network_gives_a_cluster_its_second_link(tmp_p
         site.power_on()
         site.run(8000)
         assert site.described.link == BOTH and "channel" not in site.last(1, "stat")
-        rollout = Rollout(site.described, deployed.SECRETS, None, False, False, lambda *step: None)
+        rollout = Rollout(site.described, deployed.SECRETS, Options(), lambda *step: None)
         jobs = []
 
         do(site, lambda: jobs.extend(rollout.run(site.described.nodes, [])))

@@ -10,6 +10,7 @@ from host_tools.client import Client
 from host_tools.client.overview import usage_of
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import Rollout
+from host_tools.ops.deploy.route import Options
 from host_tools.toolchain import building
 from raft.kv import SLACK_BYTES
 from raft.limits import SNAPSHOT_BYTES
@@ -49,7 +50,7 @@ def write_large_app(folder: Path) -> None:
 
 def deploy(house: Greenhouse, node: int, force: bool = False) -> Job:
     jobs: list[Job] = []
-    rollout = Rollout(house.described, SECRETS, None, force, False, lambda *step: None)
+    rollout = Rollout(house.described, SECRETS, Options(force=force), lambda *step: None)
     house.do(lambda: jobs.extend(rollout.run([node], [])))
     return jobs[0]
 

@@ -2,9 +2,10 @@
 
 import pytest
 
-from host_tools.cli.commands import check
-from host_tools.cli.options import Failure
+from host_tools import dry_run
+from host_tools.client import Refused
 from host_tools.config import cluster
+from host_tools.ops.deploy.checks import apps
 from tests.support import projects
 
 pytestmark = pytest.mark.slow
@@ -33,9 +34,9 @@ def refusal(folder, app, more, force=False):
     text = path.read_text()
     path.write_text(text.replace(start, start + more) if is_option else text + more)
     try:
-        check.try_apps(cluster.load(path), force)
-    except Failure as e:
-        return e.message
+        apps.try_out(cluster.load(path), dry_run.run, force)
+    except Refused as e:
+        return str(e)
     return ""
 
 

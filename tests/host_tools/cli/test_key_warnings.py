@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from host_tools import starter
-from host_tools.cli.commands.check import key_notes
 from host_tools.config import cluster
+from host_tools.ops.deploy.checks.apps import key_notes
 
 
 def project(folder, code="", **keys):

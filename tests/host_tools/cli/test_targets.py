@@ -113,7 +113,7 @@ def test_up_takes_the_nodes_whose_ports_are_named(
             rolled.append(list(nodes))
             return []
 
-    monkeypatch.setattr("host_tools.cli.commands.up.Rollout", Rollout)
+    monkeypatch.setattr("host_tools.ops.deploy.procedure.Rollout", Rollout)
     monkeypatch.setattr("host_tools.ops.ota.reach", lambda described, nodes: {})
     with (tmp_path / "secrets.toml").open("a") as f:
         f.write('[wifi]\nssid = "home"\n')

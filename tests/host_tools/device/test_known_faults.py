@@ -6,9 +6,9 @@ import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
-from host_tools.cli.commands import up
 from host_tools.config.secrets_file import Wifi
 from host_tools.device import known_faults
+from host_tools.ops.deploy import procedure
 from host_tools.ops.deploy.job import Job
 from tests.host_tools.ops.probed import described, healthy, write_cluster
 from tests.support.clusters import give_key
@@ -45,10 +45,7 @@ def test_up_names_each_fault_once_and_succeeds(tmp_path, monkeypatch):
         Job(described().nodes[node], asked=healthy(node).asked, micropython=version)
         for node, version in enumerate(("1.24.1", "1.25.0", "1.28.0"), 1)
     ]
-    monkeypatch.setattr(up.check, "warn", lambda config, is_flashing: None)
-    monkeypatch.setattr(up.detect, "ask_all", lambda *how: [])
-    monkeypatch.setattr(up, "precheck", lambda *arguments: jobs)
-    monkeypatch.setattr(up.Rollout, "run", lambda *arguments: jobs)
+    monkeypatch.setattr(procedure, "deploy", lambda *arguments: procedure.Result(jobs, []))
 
     done = CliRunner().invoke(main, ["up", "--port", "any", "--json"])
 

@@ -6,11 +6,10 @@ from dataclasses import replace
 import pytest
 
 from host_tools import dry_run
-from host_tools.cli.commands import check
 from host_tools.config import cluster
-from host_tools.ops.deploy import plan
+from host_tools.ops import board_plan
+from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.judging.job_check import JobTracker
-from host_tools.toolchain import building
 from tests.support import projects
 from tests.support.backups import raftctl
 from tests.support.dry_runs import CLOCK, daily
@@ -43,16 +42,13 @@ def test_a_sound_app_is_recorded(tmp_path):
     assert outcome.recording.tried == {"a"} and not outcome.mistakes + outcome.warnings
 
 
+def declared(file):
+    loaded = apps.record(cluster.load(file), dry_run.run)[0]
+    return board_plan.declared(loaded, loaded.nodes[1])
+
+
 def outputs(file):
-    check.record_apps(loaded := cluster.load(file))
-    return plan.outputs(loaded.app, 1, loaded.folder)
-
-
-def test_a_mistake_stops_the_command_unless_it_is_forced(tmp_path):
-    file = project(tmp_path, daily("relay.of()"))
-
-    assert "line 10: AttributeError" in raftctl(file, "deploy", "--check", status=2).output
-    assert "warning: apps/mine.py, line 10" in raftctl(file, "deploy", "--check", "--force").output
+    return declared(file).outputs
 
 
 @pytest.mark.slow
@@ -65,7 +61,7 @@ def test_computed_declarations_are_planned_and_compared(tmp_path):
 
     assert three - two == two - one > 1000
     assert outputs(tmp_path / "cluster.toml") == {(16, "zone16", 1), (17, "zone17", 1)}
-    app = building.declared(cluster.load(tmp_path / "cluster.toml").app, 1, tmp_path)
+    app = declared(tmp_path / "cluster.toml")
     assert JobTracker(app).untried == {"zone16", "zone17"} and not [*JobTracker(app).advice()]
 
 
@@ -74,7 +70,7 @@ def test_what_depends_on_an_imitated_input_is_counted_but_not_believed(tmp_path)
     file = project(tmp_path, "LOW = machine.Pin(4).value()" + ZONES)
 
     assert outputs(file) == {(None, None, None)}
-    assert building.declared(cluster.load(file).app, 1, tmp_path).counts["schedule"] == 2
+    assert declared(file).counts["schedule"] == 2
 
 
 @pytest.mark.slow

@@ -6,9 +6,10 @@ import tomllib
 
 import pytest
 
-from host_tools.cli.commands import check
+from host_tools import dry_run
 from host_tools.dry_run.rehearsal import PROCESSOR_S
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
+from host_tools.ops.deploy.checks import apps
 from tests.boards import deployed
 from tests.boards.apps import running
 from tests.boards.apps.corpus import API, LANGUAGE, SETTINGS
@@ -96,7 +97,7 @@ def test_no_app_of_the_manual_is_refused(tmp_path):
 def test_no_shipped_app_is_refused(tmp_path, name):
     described = deployed.cluster(tmp_path, 1, deployed.settings_of(name, tmp_path))
 
-    (outcome,) = check.record_apps(described)
+    (outcome,) = apps.record(described, dry_run.run)[1]
 
     # That one is for a client board.
     assert ["a node can't sleep" in one for one in outcome.mistakes] == [True] * ("sleep" in name)
@@ -109,6 +110,8 @@ def test_no_program_of_the_corpus_is_refused(tmp_path, name):
     else:
         running.write(tmp_path, LANGUAGE[name], after=f"{running.NODE}node.run()\n")
 
-    (outcome,) = check.record_apps(deployed.cluster(tmp_path, 1, {"name": "mine", **OPTIONS}))
+    described = deployed.cluster(tmp_path, 1, {"name": "mine", **OPTIONS})
+
+    (outcome,) = apps.record(described, dry_run.run)[1]
 
     assert not outcome.mistakes and not any("dry run failed" in one for one in outcome.warnings)

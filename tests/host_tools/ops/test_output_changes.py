@@ -1,5 +1,7 @@
 """Which changes of guarded outputs a rollout refuses."""
 
+from dataclasses import replace
+
 import pytest
 
 from host_tools.client import Client
@@ -11,6 +13,7 @@ from host_tools.ops.deploy.checks import output_survey
 from host_tools.ops.deploy.checks.output_changes import Board, dangers, warnings
 from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.deploy.rollout import Rollout
+from host_tools.ops.deploy.route import Options
 from host_tools.toolchain import symbols
 from host_tools.toolchain.analysis.description import Output
 from tests.support.clusters import KEYS
@@ -78,11 +81,11 @@ def test_a_renamed_lock_stops_even_a_forced_rollout(tmp_path, monkeypatch, sourc
         described = Cluster(fake.file, "home", nodes, app={"name": "pump"})
         secrets = Secrets(KEYS, Wifi("home", ""))
 
-        jobs = Rollout(described, secrets, None, True, True, print).run(nodes, [])
+        jobs = Rollout(described, secrets, Options(force=True, at_once=True), print).run(nodes, [])
 
         assert ['from "pump" to "pump-lock"' in job.problem for job in jobs] == [True, True]
         assert not started
-        Rollout(described, secrets, None, False, False, print, change_outputs=True).run(nodes, [])
+        Rollout(described, secrets, Options(change_outputs=True), print).run(nodes, [])
         assert started
 
 
@@ -105,9 +108,9 @@ def test_a_board_without_its_app_is_checked_by_its_recorded_levels(tmp_path, mar
 
     def check(is_allowed):
         rollout = Rollout(
-            described, Secrets(KEYS, None), None, True, False, print, change_outputs=is_allowed
+            described, Secrets(KEYS, None), Options(force=True, change_outputs=is_allowed), print
         )
-        rollout._check_remote_levels(rollout._job(1, {}), reached, levels)
+        rollout._network.check_levels(replace(rollout._job(1, {}), reached=reached), levels)
 
     if words:
         with pytest.raises(DeployError, match=words):
@@ -137,9 +140,9 @@ def test_an_output_that_newly_stops_its_job_is_named_first(
     nodes = {1: Member(1, "auto", 1, 2, "02:00:00:00:00:01", "esp32_generic")}
     described = Cluster(tmp_path / "cluster.toml", "home", nodes, app={"name": "pump"})
 
-    Rollout(described, Secrets(KEYS, None), None, True, True, print, warn=told.append).run(
-        nodes, []
-    )
+    Rollout(
+        described, Secrets(KEYS, None), Options(force=True, at_once=True), print, told.append
+    ).run(nodes, [])
 
     named = ["pin 26" in line and "stop_on_overrun=False" in line for line in told[:-1]]
     assert named == [True] * is_named and told[-1] == "rollout"

@@ -75,7 +75,7 @@ def test_deploy_waits_for_a_traceback_until_the_code_of_the_status_is_unloaded(
     asks, failure = ShortOfHeap(busy_s), ["lead", "KeyError('a',)"]
     monkeypatch.setattr(observed, "Updater", lambda *_: nullcontext(asks))
     monkeypatch.setattr(observed.plan, "built", lambda *_: MagicMock(symbols=None))
-    board = observed.ObservedBoard(MagicMock(), (None,), {})
+    board = observed.ObservedBoard(MagicMock(), (None,))
 
     told = board.traceback(Status({"last_failure": failure}), Problem(RAISED, *failure))
 

@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from host_tools.cli.commands import up
 from host_tools.client.membership import Known, Membership
 from host_tools.client.status import parsed
 from host_tools.config.cluster import Cluster, Member, load
@@ -17,13 +16,14 @@ from host_tools.config.target import Target
 from host_tools.device.detect import AT_REPL, Asked
 from host_tools.device.flashing import Report
 from host_tools.ops import capacity, ota, quorum
-from host_tools.ops.deploy import order, plan, runs
+from host_tools.ops.deploy import finding, order, plan, runs
 from host_tools.ops.deploy.cable import cable
 from host_tools.ops.deploy.checks import old_boards
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.judging import judge
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.rollout import Rollout
+from host_tools.ops.deploy.route import Options
 from host_tools.raftlib import messages
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.memory.plan import Plan
@@ -77,8 +77,8 @@ class Boards:
         return True
 
     def deploy(
-        self, port: str, config: dict[str, Any], mac: str, mark: str, report: Report, folder: Path,
-        is_led: bool, force: bool, refit: object = None, excused: object = (),
+        self, port: str, config: dict[str, Any], mac: str, mark: str, report: Report,
+        cluster: Cluster, is_led: bool, force: bool, refit: object, excused: object,
     ) -> Deployed:  # fmt: skip
         node = config["id"]
         self.restarted.append((node, is_led))
@@ -123,7 +123,7 @@ def roll_out(tmp_path, monkeypatch, unlinked):
             for node, role in boards.roles.items()
         ]  # fmt: skip
         made = Rollout(
-            described, Secrets(KEYS, Wifi("home", "")), None, False, at_once, lambda *args: None
+            described, Secrets(KEYS, Wifi("home", "")), Options(at_once=at_once), lambda *args: None
         )
         return made.run([*described.nodes, *described.nodes], found)
 
@@ -559,10 +559,11 @@ def test_each_flag_of_deploy_waives_only_its_own_check(tmp_path, monkeypatch, un
     members = {1: Member(1, "auto", 7100, 7200, mac(1), "esp32_generic")}
     described, made = Cluster(tmp_path / "cluster.toml", "home", members), []
     write(described, wifi=Wifi("home", ""))
-    monkeypatch.setattr(up, "_find", lambda *arguments, **options: [])
+    monkeypatch.setattr(finding, "find", lambda *arguments, **options: [])
     monkeypatch.setattr(Rollout, "run", lambda self, *arguments: made.append(self) or [])
 
     assert run(described.path, "deploy", flag).exit_code == 0
 
-    waived = made[0]._force, made[0]._may_change_outputs, made[0]._may_cut_runs
+    options = made[0]._options
+    waived = options.force, options.change_outputs, options.cut_runs
     assert waived == (flag == "--force", flag == "--change-outputs", flag == "--cut-runs")

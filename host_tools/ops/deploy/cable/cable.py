@@ -1,9 +1,9 @@
 """Carries out a plan by cable: stops the board, writes its files, and waits until it is up."""
 
 from collections.abc import Callable, Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
+from host_tools.config.cluster import Cluster
 from host_tools.device import backup, detect, romfs
 from host_tools.device.detect import Facts
 from host_tools.device.flashing import Report
@@ -58,7 +58,7 @@ def deploy(
     mac: str,
     firmware_mark: str,
     report: Report,
-    folder: Path,
+    described: Cluster,
     is_led: bool = False,
     force: bool = False,
     refit: Callable[[Repl, Facts], Mapping[str, Any]] | None = None,
@@ -67,7 +67,7 @@ def deploy(
     """Make the board with that MAC the node of that configuration, and wait until it is up.
 
     firmware_mark: of the MicroPython image that was flashed; empty leaves it as it is known there.
-    folder: where cluster.toml is, for the board's symbols. is_led: wait until it leads or follows,
+    is_led: wait until it leads or follows,
     too. force: deploy an app that seems too large. refit: measures the stopped board, and gives the
     configuration for it. excused: see `regressions.excused`.
     Raises PortError, ReplError, DeployError.
@@ -78,23 +78,23 @@ def deploy(
         try:
             repl.run(LOOSEN)
             facts = detect.facts(repl)
-            _check(repl.port, facts, mac, files(config, folder))
+            _check(repl.port, facts, mac, files(config, described))
             _check_use(repl, facts, CLIENT in config["board"])
             if repl.has_stopped_boot and (old_boot := backup.set_boot_aside(repl)):
                 repl.renew()
             config = refit(repl, facts) if refit else config
-            if not force and (why := too_large(config, folder, facts.rom > 0)):
+            if not force and (why := too_large(config, described, facts.rom > 0)):
                 raise ProgramError(why)
-            absent = libraries.absent(repl, built(config, folder).missing)
-            notes = backup.boot_warnings(old_boot) + check_imports(port, config, absent, folder)
-            mark, written, removed = _bring(repl, config, facts, firmware_mark, report, folder)
+            absent = libraries.absent(repl, built(config, described).missing)
+            notes = backup.boot_warnings(old_boot) + check_imports(port, config, absent, described)
+            mark, written, removed = _bring(repl, config, facts, firmware_mark, report, described)
         except (DeployError, NotTried):
             if old_boot:
                 backup.put_boot_back(repl, old_boot)
             repl.restart()  # what has run may run on
             raise
         report("starting the node", None)
-        known = built(config, folder).symbols
+        known = built(config, described).symbols
         line = repl.restart()
         started = boot_check.until_up(repl.port, line, config, known, is_led, excused, report)
     heap = started.heap
@@ -102,7 +102,7 @@ def deploy(
     if heap and excuses.SHORT_HEAP not in excused and heap.free < limits.STATUS_BYTES:
         failure = failure or f"it leaves {heap.free:,} bytes of heap, too little for a status"
     if not failure:
-        symbols.note_run(folder, config["id"])
+        symbols.note_run(described.folder, config["id"])
     notes += started.notes
     return Deployed(written, removed, started.has_vote, started.address, failure, heap, notes, mark)
 
@@ -113,16 +113,16 @@ def _bring(
     facts: Facts,
     firmware_mark: str,
     report: Report,
-    folder: Path,
+    described: Cluster,
 ) -> tuple[str, tuple[str, ...], tuple[str, ...]]:
     """The new mark, what was written, and what was removed."""
     firmware_mark = firmware_mark or facts.deployed.partition(".")[2]
-    deployed, wanted = contents(config, facts.version, firmware_mark, folder)
-    wanted = {**built(config, folder).files, CONFIG: wanted[CONFIG]}
+    deployed, wanted = contents(config, facts.version, firmware_mark, described)
+    wanted = {**built(config, described).files, CONFIG: wanted[CONFIG]}
     wanted = _placed(wanted, facts.rom, "small_heap" in config["board"])
     report("comparing files", None)
     done = synchronise(repl, wanted, report)
-    record(folder, config, deployed, "app" not in config)
+    record(described, config, deployed, "app" not in config)
     return deployed, *done
 
 

@@ -95,14 +95,14 @@ def install(
     Raises NotUp, ProgramError, FlashError, PortError, ReplError.
     """
     assert job.asked
-    board = boards.load(job.member.board, project=job.project)
+    board = boards.load(job.member.board, project=job.cluster.folder)
     is_complete = False
     image = job.image.read_bytes() if job.image else b""
     # Any heap but a plain ESP32's is known only once MicroPython runs.
     is_bounded = not force and board.chip == "esp32" and not firmware_image.variant(image)
     has_romfs = romfs.FUNCTION in image
-    too_large = plan.too_large(job.config, job.project, has_romfs) if is_bounded else ""
-    lacking = lacking_modules(plan.built(job.config, job.project).missing, image)
+    too_large = plan.too_large(job.config, job.cluster, has_romfs) if is_bounded else ""
+    lacking = lacking_modules(plan.built(job.config, job.cluster).missing, image)
     if not job.asked.needs_flashing:
         report("comparing MicroPython", None)
         with Repl(job.port, reset=detect.Resetter()) as repl:
@@ -128,14 +128,14 @@ def install(
         raise no_image(job.port, board)
     if too_large:
         raise ProgramError(too_large)
-    plan.check_imports(job.port, job.config, lacking, job.project)
+    plan.check_imports(job.port, job.config, lacking, job.cluster)
     flash(job, baud, report)
 
 
 def flash(job: Job, baud: int, report: Report) -> None:
     """Write the job's image, and wait until it runs. Raises NotUp, FlashError, PortError."""
     assert job.asked and job.image
-    board = boards.load(job.member.board, project=job.project)
+    board = boards.load(job.member.board, project=job.cluster.folder)
     done = flashing.flash(
         job.port, job.image, board, False, baud, report, claim=True, mac=job.member.mac,
         release=lambda attached: job.releases,

@@ -1,8 +1,6 @@
-"""Finds out what each board has and needs, and makes its plan. No node is disturbed."""
+"""Finds out what a board on USB has and needs, and makes its plan. No node is disturbed."""
 
-from collections.abc import Sequence
 from dataclasses import replace
-from pathlib import Path
 
 from host_tools.config import boards
 from host_tools.config.boards import Board
@@ -14,43 +12,30 @@ from host_tools.ops import board_setup
 from host_tools.ops.deploy import measure, plan
 from host_tools.ops.deploy.cable import cable, install
 from host_tools.ops.deploy.job import Job, NotUp
+from host_tools.ops.deploy.route import Options
 from host_tools.toolchain import symbols
 
 
-def survey(
-    job: Job, described: Cluster, secrets: Secrets, firmwares: Sequence[Path] | None, force: bool
-) -> None:
-    """Fill in the job's `config`, `image` and `was_up`. Raises NotUp, DeployError, FileError.
-
-    firmwares, force: see `Rollout`.
-    """
-    member = job.member
-    if job.reached:
-        job.micropython = job.reached.micropython
-        measure.note_memory(described, member, job.reached.status)
-        board = boards.load(member.board, project=described.folder)
-        job.config = plan.config_of(described, member, board, secrets)
-        deployed = job.reached.deployed.partition(".")[0]
-        job.was_up = not force and deployed == plan.mark(job.config, job.micropython, job.project)
-        return
-    board = check_board(job, described, firmwares)
+def survey(job: Job, secrets: Secrets, options: Options) -> None:
+    """Fill in the job's `config`, `image` and `was_up`. Raises NotUp, DeployError, FileError."""
+    board = check_board(job, options)
     assert job.asked
-    job.config = plan.config_of(described, member, board, secrets)
-    job.was_up = not force and _is_up(job, job.asked, described.path.parent)
+    job.config = plan.config_of(job.cluster, job.member, board, secrets)
+    job.was_up = not options.force and _is_up(job, job.asked)
 
 
-def check_board(job: Job, described: Cluster, firmwares: Sequence[Path] | None) -> Board:
-    """Check a board on USB and choose its image, without linking. Returns its kind.
+def check_board(job: Job, options: Options) -> Board:
+    """Check the board and choose its image, without linking. Returns its kind.
 
     Raises NotUp, FlashError, FileError.
     """
-    member = job.member
+    member, described = job.member, job.cluster
     asked, board = _checked(job, described), boards.load(member.board, project=described.folder)
     measure.note_memory(described, member, asked)
-    if firmwares is not None:
+    if options.is_flashing:
         # A node keeps the variant of MicroPython that uses its PSRAM.
         kind = heaps.kind_of(described, member) if asked.node else board
-        job.image = downloads.fitting(kind, firmwares)
+        job.image = downloads.fitting(kind, options.firmwares)
         if job.image is None and asked.needs_flashing:
             raise install.no_image(asked.port, board)
     elif asked.needs_flashing and not member.is_client:
@@ -88,22 +73,23 @@ def _checked(job: Job, described: Cluster) -> Asked:
             f"{asked.port} has an {asked.chip}, and {board.name} has an {board.chip}: correct "
             f"`board` of {member.title} in {described.path}"
         )
-    job.port, job.micropython, job.address = asked.port, asked.micropython, asked.address
+    if not job.is_prepared:  # Flashing has changed these.
+        job.port, job.micropython, job.address = asked.port, asked.micropython, asked.address
     if asked.refusal:
         raise NotUp(asked.refusal)
     return asked
 
 
-def _is_up(job: Job, asked: Asked, folder: Path) -> bool:
+def _is_up(job: Job, asked: Asked) -> bool:
     """Whether the board runs its plan already."""
     if not asked.takes_part or job.image and job.releases != asked.is_released:
         return False
     files, _, firmware = asked.deployed.partition(".")
     is_same = asked.node == job.member.id and job.firmware_mark in ("", firmware)
-    if not is_same or files != plan.mark(job.config, asked.micropython, folder):
+    if not is_same or files != plan.mark(job.config, asked.micropython, job.cluster):
         return False
-    if not symbols.has_run(folder, job.member.id, asked.deployed):
+    if not symbols.has_run(job.cluster.folder, job.member.id, asked.deployed):
         return False  # its app has failed, which another deployment should report again
     # It may have been deployed from another computer.
-    plan.record(folder, job.config, asked.deployed)
+    plan.record(job.cluster, job.config, asked.deployed)
     return True

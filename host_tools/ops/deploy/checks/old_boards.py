@@ -3,12 +3,14 @@
 Such boards get this version only by cable and all at once, so that old and new nodes never meet.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from host_tools import text
-from host_tools.client.status import Status
+from host_tools.client.status import Status, Statuses
 from host_tools.config.cluster import Cluster
+from host_tools.device.detect import Asked
 from host_tools.device.repl import Repl
+from host_tools.ops.deploy.job import Job, NotTried
 from host_tools.raftlib import CLIENT
 
 OLDEST = "0.8.0"  # of the versions that upgrade while their cluster runs
@@ -20,6 +22,58 @@ try:
 except OSError:
     print(0)
 """
+
+
+class OldBoards:
+    """Collects the old boards that one deployment meets.
+
+    refusal: why no board may get the new version; empty if they may.
+    """
+
+    def __init__(self, described: Cluster, at_once: bool) -> None:
+        self.refusal = ""
+        self._cluster = described
+        self._at_once = at_once
+        self._cabled: dict[int, Asked] = {}  # the nodes' boards on USB
+        self._has_new_nodes = False  # whether a status has shown a version that isn't too old
+        self._known: set[int] = set()  # the nodes whose status has told their version
+        self._replaced: set[int] = set()  # those that are deployed to by cable, all at once
+
+    def learn(self, jobs: list[Job], statuses: Statuses, asked: Mapping[str, Asked]) -> None:
+        """From the nodes' statuses. asked: the boards on USB, by MAC."""
+        nodes = self._cluster.nodes
+        self._cabled = {id: asked[nodes[id].mac] for id in nodes if nodes[id].mac in asked}
+        known = {**statuses, **{job.member.id: job.status for job in jobs if job.status}}
+        self._known = set(known)
+        if self._at_once:
+            self._replaced = {job.member.id for job in jobs if job.asked and not job.problem}
+        old = {node for node, status in known.items() if is_old(status)}
+        self._has_new_nodes = len(old) < len(known)
+        self._note(old)
+
+    def check(self) -> None:
+        """Raises NotTried if an old node would run beside new ones."""
+        if self.refusal:
+            raise NotTried(f"it was left as it is: {self.refusal}")
+
+    def check_reached(self, job: Job) -> None:
+        """The same, also for a client board, and for a node that was busy at first."""
+        if job.status and is_old(job.status):
+            self._note({job.member.id})
+            self.check()
+
+    def check_stopped(self, job: Job, repl: Repl) -> None:
+        """The same, also for a board whose status was out of reach. Raises ReplError too."""
+        node, asked = job.member.id, job.asked
+        # Another node's former board is no part of this cluster, and its start will say so.
+        if node not in self._known and asked and asked.node == node and has_old_checkpoint(repl):
+            running = {id: one.deployed for id, one in self._cabled.items() if one.is_running}
+            self._note({node, *(id for id in running if running[id] == asked.deployed)})
+            self.check()
+
+    def _note(self, old: set[int]) -> None:
+        if left := old - self._replaced:
+            self.refusal = refusal(self._cluster, left, self._has_new_nodes)
 
 
 def is_old(status: Status) -> bool:

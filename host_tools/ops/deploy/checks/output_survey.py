@@ -11,7 +11,7 @@ from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device.detect import NOTHING, Asked
 from host_tools.device.repl import Repl
-from host_tools.ops import client_boards, fencing, ota, quorum
+from host_tools.ops import board_plan, client_boards, fencing, ota, quorum
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.checks.output_changes import Board
 from host_tools.toolchain import building, symbols
@@ -72,9 +72,7 @@ def _planned(described: Cluster, member: Member, is_target: bool) -> Board:
         chip = boards.load(member.board, project=described.folder).chip if app else ""
         uses = building.pins_of(app, chip, described.folder) if app else ()
         unguarded = frozenset(use.pin for use in uses if not use.by.startswith("output"))
-    return Board(
-        member.id, None, plan.outputs(app, member.id, described.folder), is_target, unguarded
-    )
+    return Board(member.id, None, plan.outputs(described, member), is_target, unguarded)
 
 
 def _running(
@@ -95,10 +93,10 @@ def _with_stops(described: Cluster, board: Board, status: Status) -> Board:
     """An output that the board has already is taken to lack the stop, unless its status says so."""
     if not board.new or board.old == frozenset():
         return board
-    app = described.app_of(described.everyone[board.id])
+    app = board_plan.declared(described, described.everyone[board.id])
     pins = {
         pin if isinstance(pin := call.get("pin"), int) else None
-        for call in building.declared(app, board.id, described.folder).node_calls("output")
+        for call in app.node_calls("output")
         if call.get("max_on_s") and call.get("stop_on_overrun", True)
     }
     known = {*status.stopping_pins, None} if status.stopping_pins else set()
@@ -127,7 +125,7 @@ def _holders(described: Cluster) -> dict[str, int | None]:
 def _with_abandoned(described: Cluster, board: Board, holders: Mapping[str, int | None]) -> Board:
     if board.old is not None or all(holders.get(output.lock or "") for output in board.new):
         return board
-    app = described.app_of(described.everyone[board.id])
-    named = building.declared(app, board.id, described.folder).locks()
+    app = board_plan.declared(described, described.everyone[board.id])
+    named = app.locks()
     held = {lock for lock, holder in holders.items() if holder == board.id}
     return replace(board, abandoned=frozenset(held - named))

@@ -30,7 +30,7 @@ class Baseline:
     def board(self, job: Job) -> ObservedBoard:
         cluster, member = self._cluster, job.member
         places = job.reached.places if job.reached else (remote_logs.place_of(cluster, member),)
-        return self.boards.setdefault(member.id, ObservedBoard(job, places, cluster.app_of(member)))
+        return self.boards.setdefault(member.id, ObservedBoard(job, places))
 
     def problems(self) -> list[Problem]:
         """Those that any board had."""
@@ -86,7 +86,7 @@ class Baseline:
         if self.is_suspect(job) or old and old.source_id not in (None, job.config["source"]):
             return True
         kept = board_plan.load(self._cluster.folder, job.member.id)
-        inputs = board_plan.inputs(plan.built(job.config, job.project))
+        inputs = board_plan.inputs(plan.built(job.config, job.cluster))
         return bool(kept and kept.inputs not in (None, inputs))
 
     def excused(self, job: Job) -> list[str]:

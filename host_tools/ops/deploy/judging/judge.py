@@ -233,7 +233,7 @@ class Judge:
             return self._awaited_status(board, now) if is_alive else ""
         board.busy_since = None
         if job.is_on_trial and (status.has_rolled_back or status.mark != job.mark):
-            raise job.roll_back(network.why_rolled_back(board.places, job.config, job.project))
+            raise job.roll_back(network.why_rolled_back(board.places, job.config, job.cluster))
         board.first = board.first or status
         job.is_on_trial &= status.is_on_trial
         if problem := next(iter(board.new_problems(status, self._before.problems())), None):

@@ -1,6 +1,6 @@
 """What a deployment observes of one board: its statuses on the old and the new version."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -9,14 +9,13 @@ from host_tools.client.status import Status
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops import quorum, remote_logs
+from host_tools.ops import board_plan, quorum, remote_logs
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.judging import regressions, sensors
 from host_tools.ops.deploy.judging.regressions import CRASHED, RAISED, Problem
 from host_tools.ops.ota import Updater
 from host_tools.raftlib import loader
-from host_tools.toolchain import building
 from host_tools.toolchain.analysis.description import Description
 
 # A small heap has room for the traceback only when the board has unloaded the code of the status
@@ -28,7 +27,6 @@ TRACEBACK_S = 3 * loader.KEEP_MS / 1000
 class ObservedBoard:
     job: Job
     places: tuple[Cluster, ...]
-    settings: Mapping[str, object]  # its table [app]
     before: set[Problem] = field(default_factory=set)
     measured: set[str] = field(default_factory=set)  # the readings that it had samples of
     old: Status | None = None  # its last status on the version before
@@ -42,7 +40,7 @@ class ObservedBoard:
     @cached_property
     def app(self) -> Description:
         """Its app in the new version, if it has one. Raises BuildError."""
-        return building.declared(self.settings, self.job.member.id, self.job.project)
+        return board_plan.declared(self.job.cluster, self.job.member)
 
     def new_problems(self, status: Status, anywhere: list[Problem]) -> list[Problem]:
         """`anywhere` lists the problems that any board had before the deployment."""
@@ -68,7 +66,7 @@ class ObservedBoard:
         job, last = self.job, status.last_failure or ("", "")
         if not problem.has_error_of(Problem(RAISED, *last)):
             return ""
-        known = plan.built(job.config, job.project).symbols
+        known = plan.built(job.config, job.cluster).symbols
         with (
             suppress(remote_logs.Unreadable),
             Updater(self.places[0], remote_logs.ANSWER_S) as asks,
@@ -93,7 +91,7 @@ class ObservedBoard:
                 yield f"it has taken no sample of {name} since its start: {advice}"
 
     def sentence(self, problem: Problem) -> str:
-        error = plan.built(self.job.config, self.job.project).symbols.text(problem.error)
+        error = plan.built(self.job.config, self.job.cluster).symbols.text(problem.error)
         return UNPRINTABLE.sub("\ufffd", problem._replace(error=error).sentence)
 
 

@@ -3,10 +3,9 @@
 # mypy: allow-untyped-calls
 
 import json
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, replace
-from pathlib import Path
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from host_tools.client import busy
@@ -19,6 +18,7 @@ from host_tools.device.log_parser import Item
 from host_tools.ops.deploy import plan, runs
 from host_tools.ops.deploy.network.transfer import Transfer, room_for
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError, VersionInDoubt
+from host_tools.ops.deploy.route import Turn
 from host_tools.ops.ota import ANSWER_S, BrokenOff, Reached, UpdateError, Updater
 from host_tools.raftlib import board_requests as wire
 from host_tools.toolchain import archive
@@ -39,16 +39,6 @@ SILENT = (
 SMALL_UPDATE_HEAP_BYTES = 14_000  # Its code and a status then still have room together.
 SMALL_UPDATE_S = 5  # Its files are written within this time.
 EXCUSED = "raft-excused.txt"  # See firmware/board/ota/trial.py.
-
-
-@dataclass(frozen=True)
-class Guidance:
-    """What a rollout adds to one board's update. Its functions raise to end the update."""
-
-    excused: Sequence[str]  # the failures that the trial ignores (regressions.py)
-    await_turn: Callable[[Report], object]  # returns when the board may restart
-    check_levels: Callable[[list[int]], None]  # It gets the safe levels in the board's NVS.
-    may_leave: Callable[[Status], bool]  # whether the board may end its trial unwatched
 
 
 class TrialEnd(NamedTuple):
@@ -129,9 +119,11 @@ def roll_back(reached: Reached, node: int, mark: str) -> bool:
     return False
 
 
-def why_rolled_back(places: Iterable[Cluster], config: Mapping[str, Any], folder: Path) -> str:
+def why_rolled_back(
+    places: Iterable[Cluster], config: Mapping[str, Any], described: Cluster
+) -> str:
     """The reason that the board has recorded, which may be a traceback. Raises DeployError."""
-    node, known = config["id"], plan.built(config, folder).symbols
+    node, known = config["id"], plan.built(config, described).symbols
     for place in reversed(list(places)):  # The version before is at the last.
         with suppress(UpdateError), Updater(place) as asks:
             why = _why(asks, node)
@@ -158,7 +150,7 @@ def _why(asks: Updater, node: int) -> str:
     return text(asks.order(node, wire.WHY)).strip() or NO_REASON
 
 
-def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool) -> None:
+def check(reached: Reached, config: Mapping[str, Any], described: Cluster, force: bool) -> None:
     """Raises DeployError if the board can't run the files. Its app isn't disturbed.
 
     force: accept an app that seems too large.
@@ -179,14 +171,14 @@ def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool
             f'node {node} would leave the network with link = "espnow": plug its board in, and '
             "deploy again"
         )
-    if not force and (why := plan.too_large(config, folder)):
+    if not force and (why := plan.too_large(config, described)):
         raise ProgramError(why)
     if reached.is_busy:  # Its files depend on its MicroPython, which a short status doesn't name.
         return
     # A board that is short of heap may refuse this order. `deploy` checks the same once more.
     with suppress(UpdateError), Updater(reached.described) as asks:
         facts = json.loads(asks.order(node, wire.FACTS))
-        _check_facts(node, facts, _contents(reached, config, folder)[1])
+        _check_facts(node, facts, _contents(reached, config, described)[1])
 
 
 def without_app(reached: Reached, node: int) -> Reached:
@@ -214,11 +206,11 @@ def _check_facts(node: int, facts: Mapping[str, Any], files: Mapping[str, bytes]
 
 
 def _contents(
-    reached: Reached, config: Mapping[str, Any], folder: Path
+    reached: Reached, config: Mapping[str, Any], described: Cluster
 ) -> tuple[str, dict[str, bytes]]:
     """The new version's mark, and its files."""
     firmware_mark = reached.deployed.partition(".")[2]
-    mark, files = plan.contents(config, reached.micropython, firmware_mark, folder)
+    mark, files = plan.contents(config, reached.micropython, firmware_mark, described)
     del files[MAIN]  # it finds the version that runs, and stays
     return mark, files
 
@@ -226,21 +218,21 @@ def _contents(
 def deploy(
     reached: Reached,
     config: Mapping[str, Any],
-    report: Report,
-    folder: Path,
-    guidance: Guidance,
+    described: Cluster,
+    turn: Turn,
+    check_levels: Callable[[list[int]], None],
 ) -> Deployed:
     """Let the node run with that `raft-node.json` and its files; whole, or as it was.
 
-    folder: where cluster.toml is. Call `check` first. Raises DeployError.
+    check_levels: gets the safe levels in the board's NVS. Call `check` first. Raises DeployError.
     """
-    node = config["id"]
-    mark, files = _contents(reached, config, folder)
-    if guidance.excused:
-        files[EXCUSED] = "\n".join(guidance.excused).encode()
+    node, report = config["id"], turn.report
+    mark, files = _contents(reached, config, described)
+    if excused := turn.excused():
+        files[EXCUSED] = "\n".join(excused).encode()
     try:
         with Updater(reached.described) as asks:
-            members = archive.members(plan.built(config, folder).files)
+            members = archive.members(plan.built(config, described).files)
             transfer = Transfer(asks, node, files, members)
 
             def report_wait(step: str, share: float | None) -> None:
@@ -249,23 +241,23 @@ def deploy(
                     transfer.keep_open()
 
             try:
-                is_able = _can_keep_app(asks, node, lambda: guidance.await_turn(report))
-                if not (is_able and _bring_small(transfer, guidance, report)):
-                    guidance.await_turn(report)
+                is_able = _can_keep_app(asks, node, lambda: turn.wait(report))
+                if not (is_able and _bring_small(transfer, check_levels, report)):
+                    turn.wait(report)
                     report("making room", None)
                     facts = transfer.facts()
-                    guidance.check_levels(facts["levels"])
+                    check_levels(facts["levels"])
                     _bring(transfer, node, facts, files, report)
-                guidance.await_turn(report_wait)
+                turn.wait(report_wait)
             except BaseException:  # also Ctrl-C
                 transfer.abandon()
                 raise
             switched = transfer.switch(mark)
         sent = tuple(path for path in transfer.sent if path != EXCUSED)
         report("trying the new version", None)
-        end = await_trial(reached.places, node, mark, switched, guidance.may_leave)
+        end = await_trial(reached.places, node, mark, switched, turn.may_leave)
     except GoneBack:
-        return Deployed(sent, (), True, "", why_rolled_back(reached.places, config, folder))
+        return Deployed(sent, (), True, "", why_rolled_back(reached.places, config, described))
     except UpdateError as e:
         raise DeployError(str(e)) from e
     return Deployed(sent, (), True, "", heap=end.heap, mark=mark, is_on_trial=end.is_on_trial)
@@ -295,11 +287,13 @@ def _can_keep_app(asks: Updater, node: int, await_turn: Callable[[], object]) ->
     return is_idle(SMALL_UPDATE_S)
 
 
-def _bring_small(transfer: Transfer, guidance: Guidance, report: Report) -> bool:
+def _bring_small(
+    transfer: Transfer, check_levels: Callable[[list[int]], None], report: Report
+) -> bool:
     """Whether the board has all files. If not, the long way copes or finds the cause."""
     with suppress(UpdateError):
         report("comparing files", None)
-        guidance.check_levels(transfer.begin_small()["levels"])
+        check_levels(transfer.begin_small()["levels"])
         return transfer.bring_small(lambda share: report("sending files", share))
     return False
 

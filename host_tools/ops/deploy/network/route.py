@@ -1,0 +1,130 @@
+"""The route to a running board that isn't on USB."""
+
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from host_tools.client import busy
+from host_tools.client.overview import foreign_of
+from host_tools.client.status import Statuses
+from host_tools.config.cluster import Cluster
+from host_tools.device.flashing import Report
+from host_tools.ops import board_plan, capacity, client_boards, ota
+from host_tools.ops.deploy import measure, plan
+from host_tools.ops.deploy.checks import output_changes, output_survey
+from host_tools.ops.deploy.job import Job, NotUp
+from host_tools.ops.deploy.network import network
+from host_tools.ops.deploy.outcome import Deployed, DeployError
+from host_tools.ops.deploy.route import Route, Turn
+
+
+class NetworkRoute(Route):
+    """A job takes this route once one of the methods `find_*` has given it `reached`."""
+
+    can_roll_back = True
+
+    def find_nodes(self, described: Cluster, jobs: Iterable[Job]) -> None:
+        absent = {job.member.id: job for job in jobs if job.asked is None and job.member.mac}
+        for node, reached in (ota.reach(described, absent) if absent else {}).items():
+            absent[node].reached = reached
+
+    def find_busy(self, job: Job, statuses: Statuses, short: Statuses) -> None:
+        """For a node that only these later statuses have shown.
+
+        One that is still busy is planned by this folder's records, and surveyed in its turn.
+        """
+        node, described = job.member.id, job.cluster
+        if node not in short:
+            job.reached = ota.Reached(statuses[node], described, (described,))
+            return self.survey(job)
+        if node not in busy.detailed(short) or self._options.is_flashing:
+            raise NotUp(busy.explained([node], "it was left as it is: plug it in"))
+        job.reached = ota.Reached(short[node], described, (described,), is_busy=True)
+        board_plan.note_status(described, job.member, short[node])
+        job.config = self._config(job)
+
+    def find_client(self, job: Job, report: Report) -> None:
+        client = job.member.id
+        self._config(job)  # Build now: a board that sleeps doesn't wait for that.
+        if job.member.sleeps:
+            report("waiting until it wakes", None)
+        job.reached = client_boards.reach(job.cluster, client)
+        if job.reached and job.reached.status.is_on_trial:
+            network.await_earlier_trials(job.reached.described, [client], report)
+            job.reached = client_boards.reach(job.cluster, client)
+
+    def survey(self, job: Job) -> None:
+        reached = _reached(job)
+        job.micropython = reached.micropython
+        measure.note_memory(job.cluster, job.member, reached.status)
+        job.config = self._config(job)
+        mark = plan.mark(job.config, job.micropython, job.cluster)
+        job.was_up = not self._options.force and reached.deployed.partition(".")[0] == mark
+
+    def check(self, job: Job) -> None:
+        self._old_boards.check_reached(job)
+        network.check(_reached(job), job.config, job.cluster, self._options.force)
+
+    def waits_by_itself(self, job: Job) -> bool:
+        return not job.is_busy
+
+    def prepare(self, job: Job, report: Report) -> None:
+        """A busy board restarts without its app, which frees the heap for its survey."""
+        if not job.is_busy:
+            return
+        node, planned = job.member.id, job.config
+        report("restarting without its app", None)
+        job.reached = network.without_app(_reached(job), node)
+        self._old_boards.check_reached(job)
+        self.survey(job)
+        job.was_up = False
+        # Only the whole status has the capacity, which the node keeps.
+        has_grown = job.config.get("room_kb", 0) > planned.get("room_kb", 0)
+        ignored = dict.fromkeys(("room_kb", "heap_loan", "thread_stack") if has_grown else ())
+        if {**job.config, **ignored} != {**planned, **ignored}:
+            raise DeployError("its memory differs from what was planned for: deploy again")
+        with suppress(capacity.TooSmall):  # The rollout has judged that.
+            if capacity.shrinks(
+                {node: job.reached.status}, {}, node, capacity.configured(job.config)
+            ):
+                report("writing a snapshot", None)
+                capacity.compact(job.cluster, node)
+
+    def deploy(self, job: Job, turn: Turn) -> Deployed:
+        check_levels = partial(self.check_levels, job)
+        done = network.deploy(_reached(job), job.config, job.cluster, turn, check_levels)
+        if not (done.failure or done.is_on_trial):
+            plan.record(job.cluster, job.config, done.mark)
+        return done
+
+    def check_levels(self, job: Job, levels: list[int]) -> None:
+        """levels: the record of safe levels in the board's NVS."""
+        if not (outputs := self._guarded_outputs(job)):
+            return
+        olds = output_survey.reported(job.cluster, job.member, _reached(job))
+        self._check_levels(job, [*(olds or ()), *output_survey.decoded(levels)])
+        if olds is None:  # The survey may have relied on a stale record for the locks.
+            board = output_changes.Board(job.member.id, None, outputs)
+            job.notes += tuple(output_changes.warnings(board))
+
+    def roll_back(self, job: Job) -> None:
+        """End the board's trial as a failure, if it is still going on."""
+        job.has_rolled_back = network.roll_back(_reached(job), job.member.id, job.mark)
+        job.is_on_trial = False
+
+
+def mark_foreign(jobs: list[Job], statuses: Statuses) -> set[int]:
+    """Returns the nodes of another founding. `statuses` may lack them, as no leader hears them."""
+    foreign = set(
+        foreign_of({job.member.id: job.status for job in jobs if job.status} | {**statuses})
+    )
+    for job in jobs:
+        if job.reached and job.member.id in foreign:
+            job.reached = replace(job.reached, is_foreign=True)
+    return foreign
+
+
+def _reached(job: Job) -> ota.Reached:
+    assert job.reached
+    return job.reached
