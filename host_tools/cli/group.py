@@ -2,7 +2,10 @@
 
 import errno
 import keyword
+import signal
 import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from importlib import import_module
 from typing import Any
 
@@ -92,7 +95,7 @@ class Commands(click.Group):
         compat.prepare_streams()
         # On Windows, click would expand *, ~ and %NAME% in keys and values, even quoted ones.
         options.setdefault("windows_expand_args", False)
-        with make_advice.spelling(sys.argv[1:]):
+        with make_advice.spelling(sys.argv[1:]), _exiting_at_sigterm():
             return super().main(*args, **options)
 
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -128,6 +131,16 @@ class Commands(click.Group):
             if e.errno == errno.EPIPE:  # as of `head`, when it has read enough
                 raise
             raise Failure(str(e), NOT_POSSIBLE) from e
+
+
+@contextmanager
+def _exiting_at_sigterm() -> Iterator[None]:
+    """A command then cleans up as at Ctrl-C, and leaves no board stopped or in its loader."""
+    with ExitStack() as stack:
+        with suppress(ValueError):  # Only the main thread can do that.
+            usual = signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
+            stack.callback(signal.signal, signal.SIGTERM, usual)
+        yield
 
 
 def _command(name: str) -> click.Command:

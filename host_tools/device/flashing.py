@@ -3,6 +3,7 @@
 import re
 import struct
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -106,7 +107,7 @@ def erase(port: str, mac: str) -> None:
 
     Raises PortError, FlashError.
     """
-    with Loader(port, may_ask=True) as loader:
+    with Loader(port, may_ask=True, with_stub=True) as loader:
         if loader.mac != mac:  # ports get other numbers
             raise FlashError(f"{port} has another board now: try again")
         loader.erase(0, min(loader.flash_bytes, REACHED_BYTES))
@@ -157,55 +158,58 @@ def flash(
     if isinstance(firmware, Path):  # A wrong file is refused before the board is reset.
         _candidates(firmware, None if callable(board) else board)
 
-    def attempt(port: str, baud: int) -> Flashed:
-        return _flash(port, firmware, board, wipe, baud, report, claim, mac, release, erase_files)
+    def attempt(port: str, baud: int, with_stub: bool) -> Flashed:
+        with Loader(port, baud, may_ask=True, with_stub=with_stub) as loader:
+            return _flash(
+                loader, port, firmware, board, wipe, report, claim, mac, release, erase_files
+            )
 
     report("asking the board", None)
-    try:
-        return attempt(port, baud)
-    except Garbled:
-        if baud <= ports.BAUD:
-            raise
+    with suppress(Garbled):
+        return attempt(port, baud, True)
     # Some USB bridges, such as the M5 Atom's, take a rate that they can't keep.
-    report(f"trying again at {ports.BAUD:,} baud", None)
-    return attempt(usb.current(port), ports.BAUD)
+    if baud > ports.BAUD:
+        report(f"trying again at {ports.BAUD:,} baud", None)
+        with suppress(Garbled):
+            return attempt(usb.current(port), ports.BAUD, True)
+    report("trying again without esptool's stub", None)
+    return attempt(usb.current(port), min(baud, ports.BAUD), False)
 
 
 def _flash(
+    loader: Loader,
     port: str,
     firmware: Path | Callable[[Attached], Path],
     board: Board | Callable[[Attached], Board | None] | None,
     wipe: bool,
-    baud: int,
     report: Report,
     claim: bool,
     mac: str,
     release: Callable[[Attached], bool],
     erase_files: bool,
 ) -> Flashed:
-    with Loader(port, baud, may_ask=True) as loader:
-        attached = _attached(loader)
-        if mac and attached.mac != mac:
-            raise FlashError(f"{port} has the board {attached.mac} now: `raftctl up` again")
-        file = firmware if isinstance(firmware, Path) else firmware(attached)
-        data, kinds = _candidates(file, board(attached) if callable(board) else board)
-        board = _one_of(kinds, attached, file, data)
-        pieces = _pieces(file, data, board, release(attached))
-        wipe = wipe or (claim and attached.has_other_program)
-        _check(attached, board, port, wipe)
-        if wipe:
-            report("erasing the raft log", None)
-            log = board.partition(RAFT)
-            loader.erase(log.offset, log.size)
-        files = board.partition(VFS)
-        if erase_files or files not in (attached.partitions or ()):
-            report("looking for a file system", None)
-            if erase_files or not _can_have_files(loader, files):
-                # First: with the new table in place, an interrupted run wouldn't look here again.
-                pieces.insert(0, _Piece(FILES, files.offset, NO_FILES))
-        written = _write(loader, pieces, board.flash_bytes, report)
-        released = bluetooth_memory.is_released(pieces[-1].data)
-        return Flashed(board.name, attached.mac, written, wipe, not loader.start(), released)
+    attached = _attached(loader)
+    if mac and attached.mac != mac:
+        raise FlashError(f"{port} has the board {attached.mac} now: `raftctl up` again")
+    file = firmware if isinstance(firmware, Path) else firmware(attached)
+    data, kinds = _candidates(file, board(attached) if callable(board) else board)
+    board = _one_of(kinds, attached, file, data)
+    pieces = _pieces(file, data, board, release(attached))
+    wipe = wipe or (claim and attached.has_other_program)
+    _check(attached, board, port, wipe)
+    if wipe:
+        report("erasing the raft log", None)
+        log = board.partition(RAFT)
+        loader.erase(log.offset, log.size)
+    files = board.partition(VFS)
+    if erase_files or files not in (attached.partitions or ()):
+        report("looking for a file system", None)
+        if erase_files or not _can_have_files(loader, files):
+            # First: with the new table in place, an interrupted run wouldn't look here again.
+            pieces.insert(0, _Piece(FILES, files.offset, NO_FILES))
+    written = _write(loader, pieces, board.flash_bytes, report)
+    released = bluetooth_memory.is_released(pieces[-1].data)
+    return Flashed(board.name, attached.mac, written, wipe, not loader.start(), released)
 
 
 @dataclass(frozen=True)

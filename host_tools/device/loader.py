@@ -1,6 +1,7 @@
 """One session with the loader in a chip's ROM, through esptool's Python API.
 
-No stub is loaded into the board: compressed, writing takes as long as the serial line does.
+A session that writes runs esptool's stub, as Espressif's tools do: the ESP32's ROM can write a
+misread status byte back to the flash, and so protect it.
 """
 
 import re
@@ -18,7 +19,7 @@ from esptool.util import FatalError, flash_size_bytes
 
 from host_tools.device import ports, stopping, usb
 from host_tools.device.ports import PortAbsent, PortError
-from host_tools.device.workers import checkpoint
+from host_tools.device.workers import allow_clean_up, checkpoint
 from host_tools.terminal import is_somebody_there, notify
 
 BAUD = ports.FLASH_BAUD
@@ -26,6 +27,7 @@ RESETS = DEFAULT_CONNECT_ATTEMPTS  # esptool varies the timing of DTR and RTS be
 VARIANTS = 4  # esptool has so many timings. A person is prompted after each was tried once.
 RETURNS = 3  # how often a board may leave the bus while it is being reset
 REOPEN_S = 3.0  # a port that has just come back can't be opened at once
+CLEAN_UP_S = 15.0  # to finish a block or an erasure after an interruption, and reset the board
 PRESS_S = 30.0  # for a person to press BOOT and RESET
 PRESS_BOOT = "hold BOOT and press RESET now"
 MUTE_FLASH = "communicate with the flash chip"  # in esptool's warning
@@ -52,11 +54,17 @@ class Loader:
     there, since it may take a person to get it back in, and else reset.
     may_ask: if the port can't reset the board, a person on the terminal is asked to.
     is_deaf: Ctrl-C has just been tried in vain, and isn't tried again.
+    with_stub: run the stub. If that doesn't start, the session goes on with the ROM.
     Raises PortError, FlashError.
     """
 
     def __init__(
-        self, port: str, baud: int = ports.BAUD, may_ask: bool = False, is_deaf: bool = False
+        self,
+        port: str,
+        baud: int = ports.BAUD,
+        may_ask: bool = False,
+        is_deaf: bool = False,
+        with_stub: bool = False,
     ) -> None:
         self.port = usb.pin(port)
         self.was_waiting = False  # in its loader, as after BOOT and RESET
@@ -64,6 +72,7 @@ class Loader:
         self._baud = ports.BAUD if port.startswith("socket://") else baud
         self._may_ask = may_ask and is_somebody_there()
         self._is_deaf = is_deaf
+        self._with_stub = with_stub
         self._line: serial.Serial | None = None
         self._esp: Any = None
         self._was_open = False
@@ -76,11 +85,14 @@ class Loader:
 
     def __enter__(self) -> Self:
         _listener.warnings = self.warnings
+        allow_clean_up(CLEAN_UP_S)
         try:
             if not self._is_deaf:
                 self._stop()
             self._connect()
             self._has_stopped = False  # the reset at the end starts it again
+            if self._with_stub:
+                self._start_stub()
             with self._explained():
                 self._prepare()
         except BaseException:
@@ -96,6 +108,7 @@ class Loader:
         elif self._has_stopped:
             self._resume()
         self._close()
+        allow_clean_up()
 
     def read(self, at: int, size: int) -> bytes:
         with self._explained():
@@ -180,6 +193,17 @@ class Loader:
                 f"is wired to a strapping pin{_quoted(self._connect_error, *self.warnings)}"
             )
 
+    def _start_stub(self) -> None:
+        try:
+            with self._explained():
+                self._esp = cmds.run_stub(self._esp)
+        except Garbled:  # It may have crashed the chip, which then needs another reset.
+            self.warnings.append("The stub didn't start, so the ROM's loader was used.")
+            was_waiting = self.was_waiting
+            self._close()
+            self._connect()
+            self.was_waiting &= was_waiting
+
     def _is_pressed(self, baud: int) -> bool:
         """Ask for BOOT and RESET; whether the loader answers in time."""
         if not self._may_ask:
@@ -193,6 +217,7 @@ class Loader:
 
     def _sync(self, baud: int, resets: int | None = None) -> bool:
         """Whether the loader answers; resets: how many to try, None for none."""
+        checkpoint()
         self._open()
         mode, attempts = ("no-reset", 1) if resets is None else ("default-reset", resets)
         try:

@@ -1,4 +1,4 @@
-"""Threads for work on several boards at once, which Ctrl-C ends.
+"""Threads for work on several boards at once, which Ctrl-C and SIGTERM end.
 
 Python interrupts only the main thread, and a ThreadPoolExecutor would then wait until every board
 is done. These threads are interrupted at their next checkpoint, and get a moment to reset their
@@ -20,6 +20,14 @@ Result = TypeVar("Result")
 
 class _Worker(threading.Thread):
     is_interrupted = False
+    clean_up_s = CLEAN_UP_S
+
+
+def allow_clean_up(seconds: float = CLEAN_UP_S) -> None:
+    """Let an interrupted command wait so long for this thread."""
+    thread = threading.current_thread()
+    if isinstance(thread, _Worker):
+        thread.clean_up_s = seconds
 
 
 def checkpoint() -> None:
@@ -48,9 +56,10 @@ class Workers:
         finally:
             for thread in self._threads:
                 thread.is_interrupted = True
-            deadline = time.monotonic() + CLEAN_UP_S
+            began = time.monotonic()
             for thread in self._threads:
-                thread.join(max(0.0, deadline - time.monotonic()))
+                while thread.is_alive() and time.monotonic() < began + thread.clean_up_s:
+                    thread.join(POLL_S)
 
     def map(self, work: Callable[[Item], Result], items: Iterable[Item]) -> Iterator[Result]:
         """Start a thread for each item now. The iterator waits for their results, in order."""

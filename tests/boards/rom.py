@@ -2,8 +2,8 @@
 
 Espressif's description of the protocol:
 https://docs.espressif.com/projects/esptool/en/latest/esp32/advanced-topics/serial-protocol.html
-What it leaves open was read in esptool 5.6 (loader.py, targets/). Only the ROM loader is here:
-give esptool `--no-stub`.
+What it leaves open was read in esptool 5.6 (loader.py, targets/). A stub that is sent
+isn't executed: the loader then replies as Espressif's does.
 """
 
 import hashlib
@@ -17,6 +17,7 @@ from typing import Any
 FLASH_BYTES = 4 * 1024 * 1024
 SECTOR_BYTES = 4096
 BLOCK_BYTES = 0x400  # the most that a ROM loader takes at a time
+STUB_BLOCK_BYTES = 0x4000
 # What the loader takes the flash for until SPI_SET_PARAMS has told it better
 ROM_FLASH_BYTES = 2 * 1024 * 1024
 REACHED_BYTES = 16 * 1024 * 1024  # by addresses of 24 bits, which is all that ROMs know
@@ -25,6 +26,8 @@ SFDP = 0x50444653  # each flash of today has these four letters at the start of 
 
 END = b"\xc0"  # at both ends of a packet
 FLASH_BEGIN, FLASH_DATA, FLASH_END = 0x02, 0x03, 0x04
+MEM_BEGIN, MEM_END, MEM_DATA = 0x05, 0x06, 0x07
+ERASE_REGION, READ_FLASH = 0xD1, 0xD2  # only the stub's
 SYNC, WRITE_REG, READ_REG = 0x08, 0x09, 0x0A
 SPI_SET_PARAMS, SPI_ATTACH, READ_FLASH_SLOW, CHANGE_BAUDRATE = 0x0B, 0x0D, 0x0E, 0x0F
 FLASH_DEFL_BEGIN, FLASH_DEFL_DATA, FLASH_DEFL_END = 0x10, 0x11, 0x12
@@ -138,8 +141,9 @@ class Flash:
             self.erased.append(sector)
 
     def program(self, at: int, data: bytes) -> None:
-        if at // SECTOR_BYTES in self.worn:
-            return
+        sectors = ((at + offset) // SECTOR_BYTES for offset in range(len(data)))
+        if self.worn:
+            data = bytes(0xFF if sector in self.worn else new for sector, new in zip(sectors, data))
         old = int.from_bytes(self.read(at, len(data)), "little")
         self._write(at, (old & int.from_bytes(data, "little")).to_bytes(len(data), "little"))
 
@@ -153,7 +157,8 @@ class Loader:
     """What answers esptool.
 
     chip: a key of CHIPS. ops: each command that was answered. baud: what it was told; 0 before
-    that. is_forced: a reset of the core leads into the loader again.
+    that. is_forced: a reset of the core leads into the loader again. stub_fault: "start" if
+    the stub crashes the chip, "write" if it can't program the flash. by_stub: its `ops`.
     """
 
     def __init__(self, chip: str, mac: str, flash: Flash) -> None:
@@ -161,11 +166,18 @@ class Loader:
         self.mac = mac
         self.flash = flash
         self.ops: list[int] = []
+        self.by_stub: list[int] = []
+        self.stub_fault = ""
         self.is_forced = False
         self._watchdog = WATCHDOGS.get(chip, (0, 0))
         # What is done with a command's data and checksum; gives a value and data
         self._handlers: dict[int, Callable[[bytes, int], tuple[int, bytes]]] = {
-            SYNC: lambda data, checksum: (SYNC_VALUE, b""),
+            SYNC: lambda data, checksum: (0 if self.is_stub else SYNC_VALUE, b""),
+            MEM_BEGIN: lambda data, checksum: (0, b""),
+            MEM_DATA: lambda data, checksum: (0, b""),
+            MEM_END: self._run_stub,
+            ERASE_REGION: self._erase,
+            READ_FLASH: self._stream,
             READ_REG: self._read_register,
             WRITE_REG: self._write_register,
             SPI_ATTACH: self._attach,
@@ -194,6 +206,8 @@ class Loader:
         self._flash_bytes = 0  # until the flash is attached
         self._at = self._left = self._next = 0
         self._inflate: Any = None
+        self._following: list[bytes] = []  # packets behind the next reply
+        self.is_stub = False
         self.baud = 0
 
     @property
@@ -215,11 +229,12 @@ class Loader:
         )
 
     def _answer(self, packet: bytes) -> bytes:
-        if len(packet) < 8:
+        if len(packet) < 8 or self.is_stub and self.stub_fault == "start":
             return b""
         _, op, size, checksum = struct.unpack_from("<BBHI", packet)
         data = packet[8:]
-        if size != len(data) or op not in self._handlers:
+        lacking = (READ_FLASH_SLOW,) if self.is_stub else (ERASE_REGION, READ_FLASH)
+        if size != len(data) or op not in self._handlers or op in lacking:
             # esptool knows this by its belonging to no command, and by its coming eight times
             return 8 * _reply(0, error=INVALID)
         try:
@@ -229,7 +244,28 @@ class Loader:
         except struct.error:
             return _reply(op, error=INVALID)
         self.ops.append(op)
-        return (8 if op == SYNC else 1) * _reply(op, value, reply)
+        self.by_stub += [op] * self.is_stub
+        following, self._following = b"".join(map(_packet, self._following)), []
+        return (8 if op == SYNC else 1) * _reply(op, value, reply) + following
+
+    def _run_stub(self, data: bytes, checksum: int) -> tuple[int, bytes]:
+        self.is_stub, self._flash_bytes = True, REACHED_BYTES
+        self._following = [] if self.stub_fault == "start" else [b"OHAI"]
+        return 0, b""
+
+    def _erase(self, data: bytes, checksum: int) -> tuple[int, bytes]:
+        at, size = struct.unpack("<II", data)
+        self._check_range(at, size)
+        self.flash.erase(at, size)
+        return 0, b""
+
+    def _stream(self, data: bytes, checksum: int) -> tuple[int, bytes]:
+        at, size, step, _ = struct.unpack("<IIII", data)
+        self._check_range(at, size)
+        read = self.flash.read(at, size)
+        self._following = [read[start : start + step] for start in range(0, size, step)]
+        self._following.append(hashlib.md5(read).digest())
+        return 0, b""
 
     def _change_baud(self, data: bytes, checksum: int) -> tuple[int, bytes]:
         self.baud, _ = struct.unpack("<II", data)
@@ -274,10 +310,10 @@ class Loader:
     def _begin(self, data: bytes, checksum: int) -> tuple[int, bytes]:
         # All but the oldest ROM want to know whether the data is to be encrypted
         size, blocks, block_bytes, at, *_ = struct.unpack(
-            "<IIIII" if self.chip.has_security_info else "<IIII", data
+            "<IIIII" if self.chip.has_security_info or self.is_stub else "<IIII", data
         )
         self._check_range(at, size)
-        if block_bytes > BLOCK_BYTES:
+        if block_bytes > (STUB_BLOCK_BYTES if self.is_stub else BLOCK_BYTES):
             raise Refused(INVALID)
         self.flash.erase(at, size)
         self._at, self._left, self._next, self._inflate = at, blocks, 0, None
@@ -300,21 +336,24 @@ class Loader:
                 block = self._inflate.decompress(block)
             except zlib.error:
                 raise Refused(INFLATE_FAILED) from None
-        self.flash.program(self._at, block)
+        if not (self.is_stub and self.stub_fault == "write"):
+            self.flash.program(self._at, block)
         self._at += len(block)
         self._next += 1
         self._left -= 1
         return 0, b""
 
     def _end(self, data: bytes, checksum: int) -> tuple[int, bytes]:
-        struct.unpack("<I", data)
-        self.reset()
+        (stays,) = struct.unpack("<I", data)
+        if not (stays and self.is_stub):
+            self.reset()
         return 0, b""
 
     def _md5(self, data: bytes, checksum: int) -> tuple[int, bytes]:
         at, size, _, _ = struct.unpack("<IIII", data)
         self._check_range(at, size)
-        return 0, hashlib.md5(self.flash.read(at, size)).hexdigest().encode()
+        digest = hashlib.md5(self.flash.read(at, size)).digest()
+        return 0, digest if self.is_stub else digest.hex().encode()
 
     def _read(self, data: bytes, checksum: int) -> tuple[int, bytes]:
         at, size = struct.unpack("<II", data)
@@ -328,7 +367,10 @@ class Loader:
 
 def _reply(op: int, value: int = 0, data: bytes = b"", error: int = 0) -> bytes:
     data += bytes((error != 0, error, 0, 0))
-    packet = struct.pack("<BBHI", 1, op, len(data), value) + data
+    return _packet(struct.pack("<BBHI", 1, op, len(data), value) + data)
+
+
+def _packet(packet: bytes) -> bytes:
     return END + packet.replace(b"\xdb", b"\xdb\xdd").replace(END, b"\xdb\xdc") + END
 
 

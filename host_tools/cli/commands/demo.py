@@ -1,8 +1,6 @@
 """`raftctl demo`"""
 
 import dataclasses
-import signal
-import sys
 import tempfile
 from pathlib import Path
 
@@ -58,7 +56,6 @@ def demo(
     then a majority. At the end it checks that every node's flash has every acknowledged write. The
     exit status is 1 if one was lost.
     """
-    signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     try:
         launcher.interpreter_command(interpreter)
     except launcher.DeskError as e:

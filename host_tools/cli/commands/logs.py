@@ -1,6 +1,5 @@
 """`raftctl logs`"""
 
-import signal
 import sys
 import time
 from collections.abc import Iterable
@@ -49,7 +48,6 @@ def logs(
 
     The exit status is 3 if no board answers.
     """
-    signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     described = cluster.load(cluster_file)
     readers = Readers(described, members_named(described, nodes))
     screen = JsonLines(sys.stdout) if as_json else Lines(readers.names, sys.stdout, in_words)

@@ -1,7 +1,6 @@
 """`raftctl monitor`"""
 
 import re
-import signal
 import sys
 from collections.abc import Sequence
 from contextlib import ExitStack
@@ -79,7 +78,6 @@ def monitor(
       --filter '^n2 '                          only node 2
       --filter ' (leader|candidate) |Error'    elections and errors
     """
-    signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     try:
         chosen = Filter(pattern, in_words and not as_json)
         on_usb = ports.unused(ports.found()) if names else _boards_on_usb(cluster_file)

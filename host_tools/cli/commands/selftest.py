@@ -1,7 +1,5 @@
 """`raftctl selftest`"""
 
-import signal
-import sys
 from functools import partial
 from pathlib import Path
 
@@ -59,7 +57,6 @@ def selftest(
     say(WARNING)
     if not yes:
         click.confirm("Go on?", abort=True, err=True)
-    signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     ids = {member.mac: member.id for member in described.nodes.values()}
     try:
         if names:

@@ -11,7 +11,7 @@ from click.testing import CliRunner, Result
 from host_tools.cli import main
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
 from tests.boards.board import MAC, Board
-from tests.boards.rom import FLASH_BEGIN, FLASH_BYTES
+from tests.boards.rom import FLASH_BYTES
 from tests.boards.tools import hasty
 from tests.support.terminals import PATIENCE_S, on_terminal
 
@@ -86,7 +86,7 @@ def test_whoever_is_there_is_told_what_will_be_lost_and_asked(board: Board) -> N
         shown.type(b"n\r")
 
         assert process.wait(PATIENCE_S) == NEGATIVE
-    assert FLASH_BEGIN not in board.loader.ops and is_as_it_was(board)
+    assert not board.flash.erased and is_as_it_was(board)
 
     with on_terminal(command) as (shown, process):
         shown.until("[y/N]: ")

@@ -28,7 +28,8 @@ from tests.boards.images import APP_OFFSET, STOCK_TABLE, firmware
 from tests.boards.rom import (
     FLASH_DATA,
     FLASH_DEFL_DATA,
-    READ_FLASH_SLOW,
+    MEM_DATA,
+    READ_FLASH,
     SECTOR_BYTES,
     SYNC,
 )
@@ -270,7 +271,12 @@ def test_a_board_that_does_not_answer_is_given_up(
 
 @pytest.mark.parametrize(
     "pulled",
-    [(SYNC, 1), (READ_FLASH_SLOW, 3), (FLASH_DEFL_DATA, 20)],  # the last: in the application
+    [
+        (SYNC, 1),
+        (MEM_DATA, 1),
+        (READ_FLASH, 1),
+        (FLASH_DEFL_DATA, 4),
+    ],  # the last: in the application
 )
 def test_a_board_that_goes_away_in_the_middle_can_be_flashed_again(
     virtual: VirtualBoard, tmp_path: Path, file: Path, pulled: tuple[int, int]

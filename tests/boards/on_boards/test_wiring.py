@@ -1,9 +1,12 @@
 """Flashing boards that leave the USB, have no auto-reset, or were put into their loader by hand."""
 
 import json
+import signal
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -14,6 +17,7 @@ from host_tools.device.flashing import BAUD
 from tests.boards import images
 from tests.boards.board import PROMPT, Board
 from tests.boards.images import APP_OFFSET, STOCK_TABLE, firmware
+from tests.boards.rom import FLASH_DEFL_DATA
 from tests.boards.several_boards import PATIENCE_S, PROJECT, Desk
 from tests.boards.tools import esptool
 from tests.boards.wired import (
@@ -148,6 +152,43 @@ def test_an_adapter_that_cannot_keep_the_fast_rate_gets_the_slow_one(bus):
         said("flash", "--firmware", file)
 
         assert holds(board, file)
+
+
+@pytest.mark.parametrize("fault", ["", "start", "write"])
+def test_the_stub_writes_and_the_rom_only_where_that_fails(bus: Bus, fault: str) -> None:
+    with WiredBoard(bus, "esp32", AUTO_RESET) as board:
+        board.loader.stub_fault = fault
+        file = image_for(board)
+
+        said("flash", "--firmware", file)
+
+        by_stub = board.loader.by_stub.count(FLASH_DEFL_DATA)
+        assert holds(board, file)
+        assert (by_stub == board.loader.ops.count(FLASH_DEFL_DATA)) == (not fault)
+        board.until(lambda: not board.is_waiting)
+
+
+@pytest.mark.parametrize("count", [1, 2])
+def test_sigterm_leaves_no_board_in_its_loader(bus: Bus, count: int) -> None:
+    def slowly(write):
+        return lambda *block: (time.sleep(2), write(*block))[1]
+
+    with ExitStack() as stack:
+        found = [stack.enter_context(WiredBoard(bus, C3, AUTO_RESET)) for _ in range(count)]
+        for board in found:
+            handlers = board.loader._handlers
+            handlers[FLASH_DEFL_DATA] = slowly(handlers[FLASH_DEFL_DATA])
+        names = [f"--port={board.port}" for board in found]
+        command = [*RAFTCTL, "flash", *names, "--firmware", image_for(found[0])]
+        process = stack.enter_context(subprocess.Popen(command, cwd=PROJECT))
+        for board in found:
+            board.until(lambda board=board: FLASH_DEFL_DATA in board.loader.ops)
+
+        process.terminate()
+
+        assert process.wait(PATIENCE_S) == 128 + signal.SIGTERM
+        for board in found:
+            board.until(lambda board=board: not board.is_waiting)
 
 
 def test_a_loader_is_found_at_the_rate_at_which_another_run_has_left_it(bus: Bus) -> None:
