@@ -7,7 +7,7 @@ The thresholds, some of which each board applies as it makes its status:
 - A board is a member, whether or not `cluster.toml` lists it, or a client board that doesn't sleep.
   A `busy` one counts towards the majority.
 - `lagging` includes a full log, and a board that doesn't hear the leader. An app is `disabled`
-  after it has reset its board, and during an update.
+  after it has reset its board.
 - A job's exception counts as `failed` until the same board runs it again or restarts, and for an
   hour at most. A run's result counts until the next run starts.
 - A job's `overrun` hides its other problems, and lasts until the owner unpauses it.
@@ -63,6 +63,7 @@ PHRASES = {
     "lagging": "doesn't keep up",
     "app_failed": "has an app that has failed",
     "disabled": "has disabled its app or a task",
+    "updating": "has stopped its app for an update",
     "rolled_back": "has fallen back to another version than the other boards run",
     "machine": "has a faulty state machine",
     "inconsistent": "differ in their keys and values",

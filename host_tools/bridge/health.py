@@ -14,7 +14,8 @@ from host_tools.client.status import Statuses
 from host_tools.config.bridge_settings import MAX_TEXT
 from host_tools.ops import client_boards, survey, verdict
 
-HIDING_JOBS = "unreachable", "busy", "incomplete", "disabled", "app_failed"  # types of problems
+# Types of problems
+HIDING_JOBS = "unreachable", "busy", "incomplete", "disabled", "updating", "app_failed"
 JITTER_S = 10  # of a time that is computed from a countdown: a smaller change isn't published
 
 

@@ -141,9 +141,8 @@ def _apps(survey: Survey) -> Iterator[Trouble]:
     for board, status in survey.boards.items():
         where = jobs.title(survey.boards, board)
         for what, remedy in app_failures.troubles(status.fields):
-            yield Trouble(
-                where, what, remedy, "disabled" * (status.summary.app_fault == "disabled")
-            )
+            fault = status.summary.app_fault
+            yield Trouble(where, what, remedy, "" if fault == "app_failed" else fault)
         if status.clock_conflict:
             source, against, step_s = status.clock_conflict
             both = f"the time from {source} on {where} and that from {against}"

@@ -35,6 +35,7 @@ TABLE = {
         "or check the network's MTU",
         "app_failed": "`raftctl logs BOARD` shows the traceback; the board retries by itself",
         "disabled": "see why with `raftctl logs BOARD`",
+        "updating": "it starts again within a minute after the update",
         "rolled_back": "upgrade it with `raftctl deploy`, which shows why if that fails again",
         "machine": f"correct what its event `machine_fault` names {MACHINE_MANUAL}",
     },

@@ -13,7 +13,7 @@ MAX_PAGES = 64  # of one status
 class Summary:
     """What the verdict needs of a status: a board has no room for several whole ones."""
 
-    app_fault = ""  # "app_failed" or "disabled"
+    app_fault = ""  # "app_failed", "disabled" or "updating"
     # For each job: (name, state, whether it gives a reason, whether it is a schedule, whether a
     # function waits for its lock, the number of its outputs)
     jobs: "Sequence[tuple]" = ()
@@ -85,7 +85,7 @@ def summary(status: "Mapping") -> Summary:
     if status.get("app") == "failed":
         one.app_fault = "app_failed"
     elif "left_out" in status:
-        one.app_fault = "disabled"
+        one.app_fault = "updating" if status.get("cause") == "update" else "disabled"
     guarded = [output[1] for output in status.get("outputs", ())]
     locks = status.get("locks", ())
     one.jobs = [

@@ -46,6 +46,7 @@ CASES = {
     "foreign": {1: {"foreign": [2]}, 2: {"leader": 0}},
     "overfull": {2: {"overfull": True, "room": 2048}},
     "lagging": {2: {"leader": 0}},
+    "updating": {2: {"left_out": "app", "cause": "update"}},
     "disabled": {2: {"left_out": "app", "blamed": "app"}},
     "machine": {2: {"machines": [True, "", None]}},
     "inconsistent": {node: {"checksum": [5, node]} for node in (1, 2)},

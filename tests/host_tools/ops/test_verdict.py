@@ -58,6 +58,7 @@ def test_spares_are_the_voters_beyond_a_majority(voters, spare):
         ({"log_full": True}, "lagging", 1),
         ({"leader": 0}, "lagging", 1),
         ({"left_out": "app"}, "disabled", 2),
+        ({"left_out": "app", "cause": "update"}, "updating", 2),
         ({"app": "failed", "left_out": "app"}, "app_failed", 2),
         ({"app": "running", "more": 1}, "incomplete", 0),
     ],
