@@ -11,7 +11,7 @@ import machine
 
 from board.supervision.crash import restart
 from board.supervision.safe_mode import begin_life
-from board.versions import BACK, NEW
+from board.versions import BACK, KEPT, NEW
 from raft.interpreter import (
     IS_CLIENT,
     LEAST_GARBAGE,
@@ -41,6 +41,8 @@ def made(make_board, folder, state, mark):
 
         restore()  # again: no update over the network replaces the `versions.enter` that ran
         del restore  # or this frame would keep its code
+        if state == KEPT:
+            settle()
         if IS_CLIENT:
             kept = woken()  # before Lives overwrites it
         lives = begin_life()
@@ -72,6 +74,19 @@ def made(make_board, folder, state, mark):
         raise
     except BaseException as e:  # nobody has foreseen it: else it were a ConfigError
         return restart(e, lives)
+
+
+def settle() -> None:
+    """A kept version's trial was cut short. Accept it if the power has failed; else roll back."""
+    from board import versions
+
+    folder, _, other, mark = versions.now()
+    if machine.reset_cause() == machine.PWRON_RESET or not machine.RTC().memory():
+        versions.note(folder, versions.GOOD, "", "")
+    else:
+        versions.explain(folder)
+        versions.note(folder, versions.TRIED, other, mark)
+        machine.reset()
 
 
 def expire_levels(deployed: str) -> None:

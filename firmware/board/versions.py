@@ -6,7 +6,8 @@ to take: it is replaced in one write, so whenever its power is cut, a board has 
 whole, or the new one.
 
 A new one is on trial in its first life (board/ota/trial.py). If that ends before it was found good,
-the next start takes the one before again.
+the next start takes the one before again. Once another board has passed that trial, raftctl marks
+the version as KEPT, and then only a failure undoes it (board/boot.py).
 
 A folder in `versions/` has all files of the root (manual/storage.md) except `main.py`,
 `raft-files.txt` and `raft-failure.txt`. It adds `raft-list.txt`, with each file's hash and path,
@@ -30,6 +31,7 @@ GOOD = 0
 NEW = 1
 TRIED = 2
 BACK = 3
+KEPT = 4  # `enter` passes it on, also that of an older release at the root.
 
 
 def now():

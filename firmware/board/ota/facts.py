@@ -14,7 +14,7 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.supervision.tasks import Tasks
 
-LAYOUT = 4  # of the files (manual/storage.md)
+LAYOUT = 5  # of the files (manual/storage.md)
 
 
 def as_json(tasks: "Tasks", request: int) -> bytes:

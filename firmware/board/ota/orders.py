@@ -20,11 +20,16 @@ from raft.wire.board_requests import (
     DONE,
     FACTS,
     FAILED,
+    KEEP,
     OUT_OF_TURN,
     ROLL_BACK,
     TYPE_AT,
     WHY,
 )
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from board.ota.trial import Trial
 
 REASON_BYTES = 512
 
@@ -41,7 +46,12 @@ def answer(tasks, order) -> "bytes | None":
         return _reply_of(lambda: as_json(tasks, what))
     if what == WHY:
         return _reply_of(_failure)
-    if what == ROLL_BACK and trial and order[DATA_AT:] == tasks.node.about["deployed"].encode():
+    if what in (ROLL_BACK, KEEP) and trial:
+        mark = tasks.node.about["deployed"]
+        if order[DATA_AT:] != mark.encode():
+            return OUT_OF_TURN
+        if what == KEEP:
+            return _reply_of(lambda: _keep(trial, mark))
         trial.fail("the version has failed on another board")
         return DONE
     # On trial, an update would overwrite the version that the board may still need.
@@ -74,6 +84,15 @@ def _is_handing_over(tasks, must_restart: bool) -> bool:
     if must_restart:
         restart(tasks, machine.reset, UPDATING)
     return must_restart
+
+
+def _keep(trial: "Trial", mark: str) -> bytes:
+    from board import versions
+
+    folder, _, other, _ = versions.now()
+    versions.note(folder, versions.KEPT, other, mark)
+    trial.is_kept = True
+    return b""
 
 
 def _failure() -> bytes:

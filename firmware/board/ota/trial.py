@@ -24,14 +24,14 @@ class Trial:
     """lives: a safe_mode.Lives. folder: of the version.
 
     tasks: the board's, of whose parts this is one. tasks, wifi, node: None until there is one.
-    has_app: whether the version has an app.
+    has_app: whether the version has an app. is_kept: see board/versions.py.
     """
 
     NAME = "trial"
     EVERY = 2  # steps: a quarter of a second
 
     def __init__(self, lives, folder):
-        self.has_app = self._has_failed = False
+        self.has_app = self.is_kept = self._has_failed = False
         self.tasks = self.wifi = None
         self.node = None
         self._lives = lives
@@ -72,7 +72,7 @@ class Trial:
         self._was_well = bool(is_well)
         if ticks_diff(now, self._well_since) >= 1000 * WELL_S:
             self._measure(ticks_diff(now, self._well_since) >= 1000 * (WELL_S + LOW_HEAP_S))
-        elif ticks_diff(now, self._began) >= 1000 * MOST_S:
+        elif ticks_diff(now, self._began) >= 1000 * MOST_S and not self.is_kept:
             why = "its node hears of no leader"
             if self.wifi and not self.wifi.is_up:
                 why = "it doesn't join its network: %s" % (self.wifi.reason or "no answer")

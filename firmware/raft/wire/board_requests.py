@@ -29,4 +29,5 @@ REUSE = 9
 WHY = 8  # Reply with the end of the text that the latest version has failed with.
 FACTS = 12  # Reply as to BEGIN, without `free` and `levels`.
 ROLL_BACK = 14  # mark: end the trial of that version as a failure.
+KEEP = 15  # mark: from now on, no power cut or outage ends that version's trial as a failure.
 LINES, FAILURE = 10, 11  # See board/logs.py.

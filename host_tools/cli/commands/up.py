@@ -33,7 +33,7 @@ from host_tools.text import UNTOLD
 from host_tools.ui import tables
 from host_tools.ui.progress import reporting
 
-ON_TRIAL = "on trial for up to 20 s more; a failure or a power cut until then rolls a board back"
+ON_TRIAL = "on trial for up to 20 s more; only a crash until then rolls a board back"
 
 nodes_argument = click.argument(
     "nodes", nargs=-1, metavar="[NODES|PORTS]", shell_complete=completion.nodes
@@ -109,9 +109,9 @@ def up(
     board holds other software, `up` lists its files and asks before overwriting them. In a script,
     pass --backup to save them first, or --yes.
 
-    Running nodes restart one at a time, the leader last, and never one that the majority depends
-    on. Use --at-once if old and new nodes can't work together, as with firmware before 0.8.0. A
-    node that isn't a member yet waits for `raftctl add`. A failure on one board doesn't stop the
+    Running nodes restart one at a time, and never one that the majority depends on. Use --at-once
+    if old and new nodes can't work together, as with firmware before 0.8.0. A node that isn't a
+    member yet waits for `raftctl add`. A failure on one board doesn't stop the
     others, unless the app fails: then they keep their version. The exit status is 2 if any board
     failed.
     """

@@ -1,7 +1,7 @@
 """The order in which boards are deployed to, so that the cluster keeps its majority."""
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from host_tools.client.membership import Membership
@@ -16,12 +16,14 @@ RESTART_S = 25.0  # on top, for a voter that ran earlier: its old app may hang u
 CATCH_UP_S = 120.0  # until a node has what was written meanwhile
 
 
-def one_by_one(
-    jobs: Iterable[Job], members: Membership | None, rank: Callable[[Job], tuple[bool, ...]]
-) -> list[Job]:
-    """The nodes that take part in the cluster, by their ranks, and among equals the leader last."""
-    running = [job for job in jobs if job.reached or job.asked and job.asked.takes_part]
-    return sorted(running, key=lambda job: (rank(job), _is_leader(job, members)))
+def running(jobs: Iterable[Job]) -> list[Job]:
+    """The nodes that take part in the cluster, and so restart one by one."""
+    return [job for job in jobs if job.reached or job.asked and job.asked.takes_part]
+
+
+def rank(job: Job, members: Membership | None, due: Collection[int]) -> tuple[bool, bool]:
+    """A board with a run goes last, since that may end meanwhile; among equals, the leader does."""
+    return job.member.id in due, _is_leader(job, members)
 
 
 def _is_leader(job: Job, members: Membership | None) -> bool:
@@ -57,11 +59,13 @@ class Majority:
 
     seen: voters that have reported to this computer that they run; they count where no leader
     answers. down: voters that were stopped and haven't come up, whatever the leader still thinks.
+    updated: nodes that won't restart again, so that the first of them is the best next leader.
     """
 
     def __init__(self, described: Cluster, seen: set[int]) -> None:
         self.seen = seen
         self.down: set[int] = set()
+        self.updated: list[int] = []
         self._cluster = described
 
     def voters(self) -> Voters:
@@ -79,7 +83,8 @@ class Majority:
         members = quorum.members(self._cluster.path)
         if members and members.leader == node and len(members.voters) > 1:
             report("handing over to another leader", None)
-            quorum.hand_over(self._cluster.path)
+            best = [one for one in self.updated if one in members.voters][:1]
+            any(quorum.hand_over(self._cluster.path, successor) for successor in (*best, 0))
 
     def _await_spare(self, node: int, report: Callable[[str, None], None]) -> None:
         # A node that has just come up has yet to be heard, and to get what was written meanwhile.

@@ -3,9 +3,10 @@
 1. Refuse an unsafe change of outputs. Survey every board, and make its plan. Refuse a cluster that
    is too old, and a board that would have too little room.
 2. Bring up the boards on which no node runs, all at the same time.
-3. Restart the running nodes one by one, the leader last (order.py). Each restarts between two runs
-   of its schedules (runs.py). Then apply changed priorities.
+3. Restart the running nodes one by one (order.py), each between two runs of its schedules
+   (runs.py). While one is on trial, the next get their files. Then apply changed priorities.
 4. Bring up the client boards.
+5. Roll back the boards that are still on trial if the app has failed; else let them keep it.
 
 Before each restart and at the end, the boards that have the new version are judged (judge.py).
 
@@ -22,7 +23,7 @@ from functools import partial
 
 from host_tools.client import ClusterError, address_book
 from host_tools.client.membership import Membership
-from host_tools.client.status import Statuses
+from host_tools.client.status import Status, Statuses
 from host_tools.config import cluster, edit
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
@@ -66,6 +67,7 @@ class Rollout:
         self._judge = Judge(described, options.force)
         self._interrupted: set[int] = set()  # the boards whose runs have taken too long to await
         self._flashed: dict[int, Job] = {}
+        self._waiting: list[Job] = []  # the running nodes whose turn hasn't come
         self._unrecorded: list[Job] = []  # Their boards were on trial, and may still roll back.
 
     def run(
@@ -97,8 +99,12 @@ class Rollout:
                 )
             jobs += self._run_clients([i for i in wanted if i not in members], asked)
             self._judge.finish(partial(self._report_as, ""))
+            for job in self._unrecorded:
+                if job.is_on_trial and not self._judge.culprit:
+                    self._each([job], self._network.keep)
             self._roll_back_trials()
         finally:
+            self._network.cleanup.close()
             for job in self._unrecorded:
                 if not job.has_rolled_back:
                     plan.record(job.cluster, job.config, job.mark)
@@ -131,7 +137,7 @@ class Rollout:
             self._check_rooms(jobs, statuses, short)
 
         self._judge.note_before([*jobs, *self._updated_earlier(nodes)])
-        running = [] if self._options.at_once else order.one_by_one(jobs, members, self._judge.rank)
+        running = [] if self._options.at_once else order.running(jobs)
         others = [job for job in jobs if job not in running]
         seen = {board.node for board in asked.values() if board.has_vote and board.node}
         seen |= {job.member.id for job in jobs if job.had_vote and not job.asked}
@@ -146,9 +152,13 @@ class Rollout:
             self._each(batch, lambda job: self._deploy(job, is_led and not job.is_stranger))
         majority.seen |= {job.member.id for job in others if job.has_vote} - foreign
 
-        for job in running:
+        self._waiting = running
+        while self._waiting:
+            job = self._next(members)
+            self._waiting.remove(job)
             self._each([job], lambda job: self._restart(job, majority))
             if not job.is_done:
+                majority.updated.append(job.member.id)
                 self._judge.try_as_leader(job, self._reporter(job))
 
         if not members and any(job.is_stranger for job in jobs):
@@ -289,6 +299,15 @@ class Rollout:
             if not job.is_stranger:
                 self._each([job], check)
 
+    def _next(self, members: Membership | None) -> Job:
+        """Of the nodes that wait for their restarts."""
+        left = [job for job in self._waiting if not job.is_done]
+        if len(left) < 2 or self._judge.culprit:
+            return self._waiting[0]
+        members = quorum.members(self._cluster.path) or members
+        due = runs.due_on(self._cluster, [job.member.id for job in left if job.app])
+        return min(left, key=lambda job: (self._judge.rank(job), order.rank(job, members, due)))
+
     # One board
 
     def _restart(self, job: Job, majority: order.Majority) -> None:
@@ -350,17 +369,27 @@ class Rollout:
             self._judge.await_takeover(job, self._reporter(job))
             self._stop_if_doubted()
 
-    def _deploy(self, job: Job, is_led: bool, majority: order.Majority | None = None) -> None:
-        route = self._route(job)
-        turn = Turn(
+    def _may_leave(self, job: Job, status: Status) -> bool:
+        """If the board's trial has to be awaited, one more board gets its files meanwhile."""
+        if self._judge.may_leave(job, status):
+            return True
+        left = [one for one in self._waiting if not one.is_done]
+        any(self._route(one).send_ahead(one, self._turn(one, False, None)) for one in left)
+        return False
+
+    def _turn(self, job: Job, is_led: bool, majority: order.Majority | None) -> Turn:
+        return Turn(
             self._reporter(job),
             is_led,
             partial(self._judge.excused, job),
             partial(self._await_turn, job, majority),
             partial(self._on_stopped, job),
-            partial(self._judge.may_leave, job),
+            partial(self._may_leave, job),
         )
-        done = route.deploy(job, turn)
+
+    def _deploy(self, job: Job, is_led: bool, majority: order.Majority | None = None) -> None:
+        route = self._route(job)
+        done = route.deploy(job, self._turn(job, is_led, majority))
         job.written, job.removed, job.has_vote = done.written, done.removed, done.has_vote
         job.address, job.heap, job.notes = done.address, done.heap, job.notes + done.notes
         self._note_address(job.member, done.address)

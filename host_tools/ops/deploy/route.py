@@ -44,7 +44,7 @@ class Turn:
 
 
 class Route(ABC):
-    """A job goes through these methods in their order. Each raises one of `job.TROUBLE`."""
+    """A job goes through these methods in their order. They raise those of `job.TROUBLE`."""
 
     can_roll_back = False  # whether a board goes on with its old version if the new one fails
 
@@ -59,6 +59,10 @@ class Route(ABC):
 
     def check(self, job: Job) -> None:  # noqa: B027 - A cable can check only a stopped board.
         """Refuse what the board can't run. No node is disturbed."""
+
+    def send_ahead(self, job: Job, turn: Turn) -> bool:
+        """Use the time before the board's turn. Returns whether anything was left to do."""
+        return False
 
     def waits_by_itself(self, job: Job) -> bool:
         """Whether `prepare` and `deploy` leave the board running until `Turn.wait` has returned."""

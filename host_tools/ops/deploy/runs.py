@@ -22,6 +22,7 @@ MAX_RUN_S = (
 )
 MAX_WAIT_S = 900.0  # for runs that follow each other without a gap
 SOON_S = 10  # a run that is due so soon could start before the board has stopped
+AHEAD_S = 60  # for which the order of the boards allows for a coming run
 POLL_S = 0.5
 
 
@@ -31,6 +32,21 @@ class Gap:
 
     has_waited: bool = False
     notes: tuple[str, ...] = ()
+
+
+def due_on(described: Cluster, nodes: list[int]) -> set[int]:
+    """Those of the nodes whose restart may have to wait for a run within the next minute."""
+    with suppress(FileError, OSError), Updater(described, quorum.ASK_S) as asks:
+        return {
+            node
+            for node, status in (asks.statuses(nodes) if nodes else {}).items()
+            if status.is_in_run
+            or any(
+                job.state == "running" and job.due_s is not None and job.due_s < AHEAD_S
+                for job in status.jobs.values()
+            )
+        }
+    return set()
 
 
 def await_gap(

@@ -202,6 +202,51 @@ def test_a_board_that_was_left_on_trial_rolls_back_by_itself(house):
     assert [mark == house.old for mark in house.versions()] == [False, False, True]
 
 
+def test_a_hang_after_the_deployment_still_rolls_a_board_back(house):
+    ask(house, "transfer", 3)
+
+    deploy(
+        house, task="await asyncio.sleep(12)\n    while node.id == 3: __import__('time').sleep(1)"
+    )
+    pass_time(house, 60)
+
+    assert [mark == house.old for mark in house.versions()] == [False, False, True]
+
+
+@pytest.mark.parametrize("cut, off_s", [((0, 1, 2), 1), ((0, 1), 150)])
+def test_no_power_cut_undoes_a_deployment_that_has_ended(house, cut, off_s):
+    ask(house, "transfer", 3)
+    jobs = deploy(house, run=GOOD)
+    assert [job.problem for job in jobs] == [""] * 3 and jobs[2].is_on_trial
+
+    for _ in range(2):
+        for board in cut:
+            house.boards[board].power_off()
+        pass_time(house, off_s)
+        for board in cut:
+            house.boards[board].power_on()
+        pass_time(house, 5)
+    pass_time(house, 30)
+
+    assert house.versions() == [jobs[0].mark] * 3
+    assert not any("trial" in status for status in house.statuses().values())
+
+
+def test_idle_followers_get_their_files_during_the_first_trial(house):
+    ask(house, "transfer", 3)
+    edit(house.described.folder, run=GOOD)
+    steps = []
+    rollout = Rollout(house.described, SECRETS, Options(), lambda *step: steps.append(step[:2]))
+
+    house.do(lambda: rollout.run([1, 2, 3], []))
+
+    steps = [*dict.fromkeys(steps)]
+    first, second = [who for who, step in steps if step == "trying the new version"][:2]
+    at = steps.index((second, "sending files"))
+    assert steps.index((first, "trying the new version")) < at
+    assert steps[at + 1] == (second, "waiting for its turn") and restarts(house) == [1, 1, 1]
+
+
 def test_a_power_cut_during_the_trial_is_not_blamed_on_the_app(house):
     ask(house, "transfer", 3)
     clock = house.world.timeline

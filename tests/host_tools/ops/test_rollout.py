@@ -45,6 +45,7 @@ class Boards:
     """
 
     patience_s = 0.0
+    due = frozenset()  # those with a run
 
     def __init__(
         self,
@@ -72,7 +73,7 @@ class Boards:
     def applying(self, path: Path, nodes: Iterable[int], or_damaged: bool = False) -> set[int]:
         return set()
 
-    def hand_over(self, path: Path) -> bool:
+    def hand_over(self, path: Path, successor: int) -> bool:
         self.handed_over.append(len(self.restarted))
         return True
 
@@ -104,6 +105,7 @@ def roll_out(tmp_path, monkeypatch, unlinked):
         monkeypatch.setattr(quorum, "hand_over", boards.hand_over)
         monkeypatch.setattr(quorum, "applying", boards.applying)
         monkeypatch.setattr(runs, "await_gap", lambda *arguments: runs.Gap())
+        monkeypatch.setattr(runs, "due_on", lambda *arguments: boards.due)
         monkeypatch.setattr(judge, "RUN_S", 0)
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
         monkeypatch.setattr(
@@ -144,6 +146,15 @@ def test_nodes_that_run_are_restarted_one_by_one_and_the_leader_last(roll_out) -
     assert not problems(roll_out(boards, nodes=3))
 
     assert boards.restarted == [(2, True), (3, True), (1, True)]
+
+
+def test_a_board_with_a_run_goes_even_after_the_leader(roll_out):
+    boards = Boards({1: "leader", 2: "follower", 3: "follower"})
+    boards.due = {2}
+
+    assert not problems(roll_out(boards, nodes=3))
+
+    assert [node for node, _ in boards.restarted] == [3, 1, 2]
 
 
 def test_a_board_without_a_node_comes_first_for_then_it_may_be_spared_later(roll_out) -> None:  # type: ignore[no-untyped-def]

@@ -75,9 +75,7 @@ class Judge:
 
     def rank(self, job: Job) -> tuple[bool, ...]:
         """A board that needs a correction goes first, and then those that can show every fault."""
-        board = self._before.board(job)
-        is_in_run = bool(board.old and board.old.is_in_run)  # It can finish that meanwhile.
-        return not self._before.is_suspect(job), bool(board.before), is_in_run
+        return not self._before.is_suspect(job), bool(self._before.board(job).before)
 
     def excused(self, job: Job) -> list[str]:
         with self._lock:

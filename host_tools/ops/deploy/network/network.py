@@ -19,7 +19,7 @@ from host_tools.ops.deploy import plan, runs
 from host_tools.ops.deploy.network.transfer import Transfer, room_for
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError, VersionInDoubt
 from host_tools.ops.deploy.route import Turn
-from host_tools.ops.ota import ANSWER_S, BrokenOff, Reached, UpdateError, Updater
+from host_tools.ops.ota import ANSWER_S, Reached, UpdateError, Updater
 from host_tools.raftlib import board_requests as wire
 from host_tools.toolchain import archive
 from host_tools.toolchain.firmware.linked_firmware import MAIN
@@ -119,6 +119,16 @@ def roll_back(reached: Reached, node: int, mark: str) -> bool:
     return False
 
 
+def keep(reached: Reached, node: int, mark: str) -> None:
+    """Return when no power cut can undo that version. Raises what `await_trial` does."""
+    with Updater(reached.places[0]) as asks:
+        long_ago = asks.now() - SWITCH_S
+        with suppress(UpdateError):  # Its trial may be over, either way.
+            asks.order(node, wire.KEEP, mark.encode())
+            return
+    await_trial(reached.places, node, mark, long_ago)
+
+
 def why_rolled_back(
     places: Iterable[Cluster], config: Mapping[str, Any], described: Cluster
 ) -> str:
@@ -215,39 +225,59 @@ def _contents(
     return mark, files
 
 
+def send_ahead(
+    reached: Reached,
+    config: Mapping[str, Any],
+    described: Cluster,
+    turn: Turn,
+    check_levels: Callable[[list[int]], None],
+    cleanup: ExitStack,
+) -> Transfer | None:
+    """Give a board its files before its turn, if that disturbs neither its app nor the cluster.
+
+    The board keeps them for a minute. cleanup: gets the connection. See `deploy`.
+    """
+    node, asks = config["id"], cleanup.enter_context(Updater(reached.described))
+    status = asks.statuses([node]).get(node)
+    if not status or status.role == "leader" or not _can_keep_app(asks, node, None):
+        return None
+    transfer = _transfer(asks, reached, config, described, turn)[1]
+    cleanup.callback(transfer.abandon)
+    if _bring_small(transfer, check_levels, turn.report):
+        return transfer
+    transfer.abandon()
+    return None
+
+
 def deploy(
     reached: Reached,
     config: Mapping[str, Any],
     described: Cluster,
     turn: Turn,
     check_levels: Callable[[list[int]], None],
+    ahead: Transfer | None,
 ) -> Deployed:
     """Let the node run with that `raft-node.json` and its files; whole, or as it was.
 
-    check_levels: gets the safe levels in the board's NVS. Call `check` first. Raises DeployError.
+    check_levels: gets the safe levels in the board's NVS. ahead: from `send_ahead`.
+    Call `check` first. Raises DeployError.
     """
     node, report = config["id"], turn.report
-    mark, files = _contents(reached, config, described)
-    if excused := turn.excused():
-        files[EXCUSED] = "\n".join(excused).encode()
     try:
         with Updater(reached.described) as asks:
-            members = archive.members(plan.built(config, described).files)
-            transfer = Transfer(asks, node, files, members)
+            mark, transfer = _transfer(asks, reached, config, described, turn)
+            if ahead and ahead.files == transfer.files and ahead.keep_open():
+                transfer = ahead
+            elif ahead:
+                ahead.abandon()
 
             def report_wait(step: str, share: float | None) -> None:
                 report(step, share)
-                with suppress(BrokenOff):  # The switch then fails too, and that is reported.
-                    transfer.keep_open()
+                transfer.keep_open()  # If that fails, so does the switch, which is reported.
 
             try:
-                is_able = _can_keep_app(asks, node, lambda: turn.wait(report))
-                if not (is_able and _bring_small(transfer, check_levels, report)):
-                    turn.wait(report)
-                    report("making room", None)
-                    facts = transfer.facts()
-                    check_levels(facts["levels"])
-                    _bring(transfer, node, facts, files, report)
+                if transfer is not ahead:
+                    _send(asks, node, transfer, turn, check_levels)
                 turn.wait(report_wait)
             except BaseException:  # also Ctrl-C
                 transfer.abandon()
@@ -263,7 +293,34 @@ def deploy(
     return Deployed(sent, (), True, "", heap=end.heap, mark=mark, is_on_trial=end.is_on_trial)
 
 
-def _can_keep_app(asks: Updater, node: int, await_turn: Callable[[], object]) -> bool:
+def _transfer(
+    asks: Updater, reached: Reached, config: Mapping[str, Any], described: Cluster, turn: Turn
+) -> tuple[str, Transfer]:
+    """The new version's mark, and its transfer, which hasn't begun."""
+    mark, files = _contents(reached, config, described)
+    if excused := turn.excused():
+        files[EXCUSED] = "\n".join(excused).encode()
+    members = archive.members(plan.built(config, described).files)
+    return mark, Transfer(asks, config["id"], files, members)
+
+
+def _send(
+    asks: Updater,
+    node: int,
+    transfer: Transfer,
+    turn: Turn,
+    check_levels: Callable[[list[int]], None],
+) -> None:
+    is_able = _can_keep_app(asks, node, lambda: turn.wait(turn.report))
+    if not (is_able and _bring_small(transfer, check_levels, turn.report)):
+        turn.wait(turn.report)
+        turn.report("making room", None)
+        facts = transfer.facts()
+        check_levels(facts["levels"])
+        _bring(transfer, node, facts, transfer.files, turn.report)
+
+
+def _can_keep_app(asks: Updater, node: int, await_turn: Callable[[], object] | None) -> bool:
     """Whether the board has the heap for an update beside its app, and has no output on.
 
     Even a small write may make littlefs compact a folder, which would delay the switching off.
@@ -283,6 +340,8 @@ def _can_keep_app(asks: Updater, node: int, await_turn: Callable[[], object]) ->
         return False
     if is_idle(runs.SOON_S):
         return True
+    if not await_turn:
+        return False
     await_turn()
     return is_idle(SMALL_UPDATE_S)
 

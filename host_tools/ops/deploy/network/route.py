@@ -1,7 +1,7 @@
 """The route to a running board that isn't on USB."""
 
 from collections.abc import Iterable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
 
@@ -9,20 +9,28 @@ from host_tools.client import busy
 from host_tools.client.overview import foreign_of
 from host_tools.client.status import Statuses
 from host_tools.config.cluster import Cluster
+from host_tools.config.secrets_file import Secrets
 from host_tools.device.flashing import Report
 from host_tools.ops import board_plan, capacity, client_boards, ota
 from host_tools.ops.deploy import measure, plan
 from host_tools.ops.deploy.checks import output_changes, output_survey
-from host_tools.ops.deploy.job import Job, NotUp
+from host_tools.ops.deploy.checks.old_boards import OldBoards
+from host_tools.ops.deploy.job import TROUBLE, Job, NotUp
 from host_tools.ops.deploy.network import network
+from host_tools.ops.deploy.network.transfer import Transfer
 from host_tools.ops.deploy.outcome import Deployed, DeployError
-from host_tools.ops.deploy.route import Route, Turn
+from host_tools.ops.deploy.route import Options, Route, Turn
 
 
 class NetworkRoute(Route):
     """A job takes this route once one of the methods `find_*` has given it `reached`."""
 
     can_roll_back = True
+
+    def __init__(self, secrets: Secrets, options: Options, old_boards: OldBoards) -> None:
+        super().__init__(secrets, options, old_boards)
+        self.cleanup = ExitStack()  # It abandons what was sent ahead in vain.
+        self._ahead: dict[int, Transfer | None] = {}
 
     def find_nodes(self, described: Cluster, jobs: Iterable[Job]) -> None:
         absent = {job.member.id: job for job in jobs if job.asked is None and job.member.mac}
@@ -66,6 +74,21 @@ class NetworkRoute(Route):
         self._old_boards.check_reached(job)
         network.check(_reached(job), job.config, job.cluster, self._options.force)
 
+    def send_ahead(self, job: Job, turn: Turn) -> bool:
+        """Whether this was the first call for that board. Its turn reports any trouble."""
+        node = job.member.id
+        if node in self._ahead or job.is_busy:
+            return False
+        self._ahead[node] = None
+        with suppress(*TROUBLE):
+            self.check(job)
+            check_levels = partial(self.check_levels, job)
+            self._ahead[node] = network.send_ahead(
+                _reached(job), job.config, job.cluster, turn, check_levels, self.cleanup
+            )
+            turn.report("waiting for its turn", None)
+        return True
+
     def waits_by_itself(self, job: Job) -> bool:
         return not job.is_busy
 
@@ -93,7 +116,8 @@ class NetworkRoute(Route):
 
     def deploy(self, job: Job, turn: Turn) -> Deployed:
         check_levels = partial(self.check_levels, job)
-        done = network.deploy(_reached(job), job.config, job.cluster, turn, check_levels)
+        ahead = self._ahead.get(job.member.id)
+        done = network.deploy(_reached(job), job.config, job.cluster, turn, check_levels, ahead)
         if not (done.failure or done.is_on_trial):
             plan.record(job.cluster, job.config, done.mark)
         return done
@@ -106,7 +130,18 @@ class NetworkRoute(Route):
         self._check_levels(job, [*(olds or ()), *output_survey.decoded(levels)])
         if olds is None:  # The survey may have relied on a stale record for the locks.
             board = output_changes.Board(job.member.id, None, outputs)
-            job.notes += tuple(output_changes.warnings(board))
+            job.notes = tuple(dict.fromkeys((*job.notes, *output_changes.warnings(board))))
+
+    def keep(self, job: Job) -> None:
+        """Let the board's version outlast a power cut, although its trial goes on."""
+        reached = _reached(job)
+        try:
+            network.keep(reached, job.member.id, job.mark)
+        except network.GoneBack:
+            why = network.why_rolled_back(reached.places, job.config, job.cluster)
+            raise job.roll_back(why) from None
+        except ota.UpdateError as e:
+            raise DeployError(str(e)) from e
 
     def roll_back(self, job: Job) -> None:
         """End the board's trial as a failure, if it is still going on."""

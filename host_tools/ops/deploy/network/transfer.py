@@ -39,7 +39,7 @@ class Transfer:
         self.bytes = 0
         self._asks = asks
         self._node = node
-        self._files = files
+        self.files = files
         self._members = members
         self._facts: dict[str, Any] = {}
         self._data_bytes = DATA_BYTES
@@ -64,7 +64,7 @@ class Transfer:
         """As `bring`, unless the board lacks too much. Returns whether it has all files now."""
         self._data_bytes = SMALL_DATA_BYTES
         paths = self._missing()
-        if len(paths) > SMALL_FILES or sum(len(self._files[p]) for p in paths) > SMALL_BYTES:
+        if len(paths) > SMALL_FILES or sum(len(self.files[p]) for p in paths) > SMALL_BYTES:
             self._data_bytes = DATA_BYTES
             return False
         self._send(paths, progress)
@@ -93,10 +93,10 @@ class Transfer:
                 self.facts()
 
     def _send(self, paths: list[str], progress: Callable[[float], None]) -> None:
-        done, total = 0, sum(len(self._files[path]) for path in paths)
+        done, total = 0, sum(len(self.files[path]) for path in paths)
         for path in paths:
             progress(done / max(1, total))
-            data = self._files[path]
+            data = self.files[path]
             pieces = self._patch(data) if path == archive.PATH else self._pieces(data)
             self._write(path, data, pieces)
             if path not in self.sent:
@@ -106,8 +106,8 @@ class Transfer:
 
     def _missing(self) -> list[str]:
         """Let the board reuse what it has; the paths of the other files."""
-        paths = sorted(self._files)
-        lines = [f"{_hash(self._files[path]).hex()[:HASH_DIGITS]}\t{path}\n" for path in paths]
+        paths = sorted(self.files)
+        lines = [f"{_hash(self.files[path]).hex()[:HASH_DIGITS]}\t{path}\n" for path in paths]
         listed = "".join(lines).encode()
         self._write(LIST, listed, self._pieces(listed))
         end = self._asks.now() + REUSE_S
@@ -142,14 +142,17 @@ class Transfer:
 
     def switch(self, mark: str) -> float:
         """Let it start anew, with the new version; when it was told to (s). See `await_trial`."""
-        told_at = self._asks.now()
+        told_at, self._facts = self._asks.now(), {}
         with suppress(BrokenOff):  # it doesn't wait until its answer has arrived
             self._order(wire.SWITCH, mark.encode())
         return told_at
 
-    def keep_open(self) -> None:
-        """Give an order without effect, since a board drops an update after a minute of silence."""
-        self._order(wire.SUM, LIST.encode())
+    def keep_open(self) -> bool:
+        """Whether the board still has this update, which it drops after a minute of silence."""
+        with suppress(UpdateError):
+            self._order(wire.SUM, LIST.encode())
+            return True
+        return False
 
     def abandon(self) -> None:
         """Let the board run its app again, and wait for that, so that the next can leave its jobs.
@@ -166,6 +169,7 @@ class Transfer:
                 ended = self.switch("")
                 if is_app_out:
                     self._await_restart(ended)
+            self._facts = {}
 
     def _await_restart(self, since: float) -> None:
         while self._asks.now() < since + BEGIN_S:
