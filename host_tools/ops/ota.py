@@ -18,6 +18,7 @@ from host_tools.raftlib import board_requests as wire
 
 ANSWER_S = 10.0  # for a board that erases flash, on a bad network
 BEGIN_S = 60.0  # for a board to restart without its app
+SLOW_STATUS_S = 1.0  # A board that is starting takes about so long for one.
 
 
 class UpdateError(Exception):
@@ -38,6 +39,10 @@ class Updater(Asking):
 
     def statuses(self, nodes: Iterable[int]) -> dict[int, Status]:
         return parsed(self._run(operations.statuses(self._asks, nodes)))
+
+    def expect_start(self, node: int) -> None:
+        """Repeat a request for its status slowly: each waiting copy takes 1.8 KB from its radio."""
+        self._asks.status_trips[node].wait_s = SLOW_STATUS_S
 
     def has_found(self, node: int) -> bool:
         """Whether it has replied to a broadcast."""

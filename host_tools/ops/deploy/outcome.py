@@ -5,7 +5,8 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from host_tools.raftlib import limits
-from host_tools.toolchain.memory.plan import SAFE_RESERVE
+
+TRIAL_CODE_BYTES = 2_500
 
 
 class DeployError(Exception):
@@ -24,13 +25,15 @@ class Heap(NamedTuple):
     """As a board has measured it, in bytes. room: what more keys and values may take of `free`.
 
     radio: what the radio has left, if the heap has grown beyond its plan. during_trial: the code of
-    the trial and of the update was still loaded, which takes about 5 KB.
+    the trial and of the update was still loaded, which takes about 5 KB. at_trial_end: only the
+    trial's was.
     """
 
     free: int
     room: int
     radio: int | None = None
     during_trial: bool = False
+    at_trial_end: bool = False
 
     @classmethod
     def of(cls, fields: Mapping[str, Any]) -> "Heap":
@@ -54,16 +57,17 @@ class Heap(NamedTuple):
 
     @property
     def warning(self) -> str:
-        """Empty unless the heap is low.
+        """Empty unless a full store would leave no heap for a status.
 
         A figure from a trial is too low to judge by. The first board that gets a version is
         measured after its trial, so a real shortage still gets its warning there.
         """
-        if self.during_trial or self.free - self.room >= SAFE_RESERVE:
+        needed = self.room + limits.MIN_STATUS_BYTES - TRIAL_CODE_BYTES * self.at_trial_end
+        if self.during_trial or self.free >= needed:
             return ""
         return (
             f"the heap is low: {self.free:,} bytes are free, and the node needs "
-            f"{self.room + SAFE_RESERVE:,} bytes to work with a full store. If `raftctl status` "
+            f"{needed:,} bytes to work with a full store. If `raftctl status` "
             "keeps showing so little, let the app allocate less, or the board may lose its radio "
             "under load"
         )

@@ -186,5 +186,12 @@ def test_a_warning_names_the_largest_cost_first(counts, modules, first):
 
 
 def test_a_low_heap_is_reported_unless_a_trial_has_taken_it():
-    assert "the heap is low: 8,200 bytes" in Heap(8200, 0).warning
-    assert not Heap(8200, 0, during_trial=True).warning
+    assert "the heap is low: 8,200 bytes" in Heap(8200, 2000).warning
+    assert not Heap(8200, 2000, during_trial=True).warning
+
+
+def test_the_capacity_that_deploy_has_granted_gets_no_warning():
+    # as measured on an emulated ESP32 whose plan leaves 8,258 bytes beside a full store
+    assert not Heap(8258 + 1949, 1949).warning
+    assert not Heap(8432, 1949, at_trial_end=True).warning
+    assert Heap(8432, 4096, at_trial_end=True).warning

@@ -69,6 +69,7 @@ def await_trial(
         asking = [stack.enter_context(Updater(place, LOOK_S)) for place in places]
         while (passed := asking[0].now() - switched) < BACK_S:
             for asks in asking:
+                asks.expect_start(node)
                 status = asks.statuses([node]).get(node)
                 if status is None and passed >= TRIAL_S:
                     was_busy = was_busy or node in asks.busy_nodes
@@ -80,7 +81,8 @@ def await_trial(
                 if status.rolled_back_mark == mark:  # With --force, the old mark may be the same.
                     raise GoneBack
                 if status.mark == mark and not status.is_on_trial:
-                    return TrialEnd(Heap(*status.start_heap) if status.start_heap else None)
+                    at_end = status.start_heap
+                    return TrialEnd(Heap(*at_end, at_trial_end=True) if at_end else None)
                 if status.mark == mark and status.leader and not status.lacks_pages:
                     if may_leave(status) and (heap := _facts(asks, node).get("heap")):
                         return TrialEnd(Heap(heap, 0, during_trial=True), is_on_trial=True)
