@@ -16,6 +16,7 @@ from raft.loader import keep
 from raft.wire.board_requests import (
     BEGIN,
     BEGIN_SMALL,
+    COMPACT,
     DATA_AT,
     DONE,
     FACTS,
@@ -30,8 +31,11 @@ from raft.wire.board_requests import (
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.ota.trial import Trial
+    from raft.node import Node
 
 REASON_BYTES = 512
+QUICK_ENTRIES = 100  # A start applies so many in about a second.
+ENTRY_BYTES = 100  # of a snapshot take as long to write as one entry to apply
 
 
 def answer(tasks, order) -> "bytes | None":
@@ -46,6 +50,8 @@ def answer(tasks, order) -> "bytes | None":
         return _reply_of(lambda: as_json(tasks, what))
     if what == WHY:
         return _reply_of(_failure)
+    if what == COMPACT and not IS_CLIENT:
+        return DONE + _compact(tasks.node)
     if what in (ROLL_BACK, KEEP) and trial:
         mark = tasks.node.about["deployed"]
         if order[DATA_AT:] != mark.encode():
@@ -84,6 +90,15 @@ def _is_handing_over(tasks, must_restart: bool) -> bool:
     if must_restart:
         restart(tasks, machine.reset, UPDATING)
     return must_restart
+
+
+def _compact(node: "Node") -> bytes:
+    compaction, snapshot = node.compaction, node.store.snapshot
+    worthwhile = snapshot.index + QUICK_ENTRIES + snapshot.size // ENTRY_BYTES
+    if node.applied < worthwhile or not compaction.is_allowed:
+        return b""
+    compaction.wanted = max(compaction.wanted, worthwhile)
+    return b"+"
 
 
 def _keep(trial: "Trial", mark: str) -> bytes:

@@ -12,8 +12,8 @@ is carried over, and paid before the node reads more entries from its sockets (n
 A snapshot is due when five eighths of the ring are in use, or earlier if it might not fit. Without
 PSRAM, long values make a node keep room for three. A board also takes one after 1,700 entries, to
 shorten its start, but only if they are six times the size of the last, which bounds the wear. An
-overfull member or a shrinking capacity causes one too. The members' thresholds differ by up to an
-eighth, so that they don't all write at once. A slice has 512 bytes.
+overfull member, a shrinking capacity or an update causes one too. The members' thresholds differ by
+up to an eighth, so that they don't all write at once. A slice has 512 bytes.
 
 A follower that receives a snapshot can't learn whether its own last entries are committed. It must
 keep them, and so all later sectors, including those of transfers that were broken off. If no room

@@ -247,6 +247,17 @@ def test_idle_followers_get_their_files_during_the_first_trial(house):
     assert steps[at + 1] == (second, "waiting for its turn") and restarts(house) == [1, 1, 1]
 
 
+def test_boards_restart_from_a_snapshot_in_place_of_a_long_log(house):
+    for number in range(300):
+        ask(house, "put", "count", b"%d" % number)
+    assert not any(status["flash"]["snapshot"] for status in house.statuses().values())
+
+    jobs = deploy(house, run=GOOD)
+
+    assert [job.problem for job in jobs] == [""] * 3 and restarts(house) == [1, 1, 1]
+    assert [status["flash"]["snapshot"] > 300 for status in house.statuses().values()] == [True] * 3
+
+
 def test_a_power_cut_during_the_trial_is_not_blamed_on_the_app(house):
     ask(house, "transfer", 3)
     clock = house.world.timeline

@@ -27,6 +27,7 @@ from host_tools.toolchain.firmware.linked_firmware import MAIN
 LOOK_S = 3.0  # for its status
 PAUSE_S = 0.25  # between two looks
 SWITCH_S = 2 * ANSWER_S  # until a board has started anew, if it has heard that it should
+COMPACT_S = 5.0  # for a snapshot before a restart
 TRIAL_S = 150.0  # until every trial has ended, and freed the heap that an order needs
 GOOD = 0  # the state of an accepted version (firmware/board/versions.py)
 BACK_S = 300.0  # until a board has tried a version, and gone back (firmware/board/ota/trial.py)
@@ -119,6 +120,14 @@ def roll_back(reached: Reached, node: int, mark: str) -> bool:
     except (GoneBack, UpdateError, VersionInDoubt) as e:
         return isinstance(e, GoneBack)
     return False
+
+
+def shorten_start(reached: Reached, node: int) -> None:
+    """Let the node write a snapshot: applying a long log is most of a restart."""
+    with suppress(UpdateError), Updater(reached.described, LOOK_S) as asks:
+        end = asks.now() + COMPACT_S
+        while asks.order(node, wire.COMPACT) and asks.now() < end:
+            asks.pause(PAUSE_S)
 
 
 def keep(reached: Reached, node: int, mark: str) -> None:

@@ -82,6 +82,7 @@ class NetworkRoute(Route):
         self._ahead[node] = None
         with suppress(*TROUBLE):
             self.check(job)
+            network.shorten_start(_reached(job), node)
             check_levels = partial(self.check_levels, job)
             self._ahead[node] = network.send_ahead(
                 _reached(job), job.config, job.cluster, turn, check_levels, self.cleanup
@@ -116,6 +117,8 @@ class NetworkRoute(Route):
 
     def deploy(self, job: Job, turn: Turn) -> Deployed:
         check_levels = partial(self.check_levels, job)
+        if job.member.id not in self._ahead and not job.is_busy:
+            network.shorten_start(_reached(job), job.member.id)
         ahead = self._ahead.get(job.member.id)
         done = network.deploy(_reached(job), job.config, job.cluster, turn, check_levels, ahead)
         if not (done.failure or done.is_on_trial):
