@@ -211,7 +211,7 @@ def _build(app, board):
         (Path(folder) / "apps" / "empty.py").write_text(EMPTY_APP)
         project = Path(folder) if app == "empty" else deployed.PROGRAMS
         built = building._build.__wrapped__(
-            app, Target.parse(board), project, json.dumps({"name": app})
+            app, Target.parse(board), project, json.dumps({"name": app}), ()
         )
     firmware, own = of_files.call_args.args
     # The costs that are being replaced must not influence the runs.
@@ -223,7 +223,7 @@ def _build(app, board):
     )
 
 
-def _shared_build(app, board, project, settings=None):
+def _shared_build(app, board, project, settings=None, recordings=()):
     return _build(app, frozenset(board))[0]
 
 
