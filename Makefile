@@ -41,12 +41,14 @@ BOARD_FOR    := init firmware flash
 FIRMWARE_FOR := up flash
 MINUTES_FOR  := soak
 ARGS_FOR     := $(PORT_FOR) firmware status raftctl demo view test test-% proof soak bench
-MISSPELT     := NODES PORTS BOARDS ARG node port board firmware minutes args
+USED_BY_SOME := NODE PORT BOARD FIRMWARE MINUTES ARGS
+USED_BY_ALL  := PYTHON PYTHONS VENV CI BUDGET HOME PATH RAFT% PIP_% PYTEST_% %_proxy %_PROXY
 # A variable that no goal uses is refused. One from the environment is shown: it may be an old one.
 is_from = $(and $($1),$(filter $2,$(origin $1)))
-$(foreach name,$(MISSPELT),$(if $(call is_from,$(name),command),\
+$(foreach name,$(filter-out $(USED_BY_SOME) $(USED_BY_ALL),$(.VARIABLES)),\
+    $(if $(filter command,$(origin $(name))),\
     $(error $(name)= is unknown: `make help` has the names)))
-$(foreach name,NODE PORT BOARD FIRMWARE MINUTES ARGS,$(if $(filter $($(name)_FOR),$(MAKECMDGOALS)),\
+$(foreach name,$(USED_BY_SOME),$(if $(filter $($(name)_FOR),$(MAKECMDGOALS)),\
     $(if $(call is_from,$(name),environment),$(warning $(name)=$($(name)) is set in the environment)),\
     $(if $(call is_from,$(name),command),$(error $(name)= is only for: $($(name)_FOR)))))
 

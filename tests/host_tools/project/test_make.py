@@ -148,7 +148,7 @@ def test_an_environment_with_spaces_is_refused_before_anything_is_removed(tmp_pa
 def test_each_variable_reaches_the_command_of_each_target_or_is_refused():
     targets = {*re.findall(r"(?m)^  make (\S+)", made("help"))} - {"test-app"}  # It needs an app.
     assert len(targets) > 25
-    for name in "NODE", "PORT", "BOARD", "FIRMWARE", "MINUTES", "ARGS", "PORTS", "node":
+    for name in "NODE", "PORT", "BOARD", "FIRMWARE", "MINUTES", "ARGS", "PORTS", "Baud":
         for target in targets:
             try:
                 assert "4711" in made("-n", target, f"{name}=4711"), (name, target)
