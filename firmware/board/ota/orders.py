@@ -11,7 +11,7 @@ import sys
 import machine
 
 from board.supervision.safe_mode import END, UPDATING
-from raft.interpreter import IS_CLIENT
+from raft.interpreter import IS_CLIENT, MAY_ADD_MACHINE
 from raft.loader import keep
 from raft.wire.board_requests import (
     BEGIN,
@@ -95,7 +95,8 @@ def _is_handing_over(tasks, must_restart: bool) -> bool:
 def _compact(node: "Node") -> bytes:
     compaction, snapshot = node.compaction, node.store.snapshot
     worthwhile = snapshot.index + QUICK_ENTRIES + snapshot.size // ENTRY_BYTES
-    if node.applied < worthwhile or not compaction.is_allowed:
+    # The update may be the one that corrects the snapshots of the app's own state machine.
+    if MAY_ADD_MACHINE or node.applied < worthwhile or not compaction.is_allowed:
         return b""
     compaction.wanted = max(compaction.wanted, worthwhile)
     return b"+"

@@ -6,6 +6,7 @@ version (board/versions.py). The code for the trial's end is loaded only then, s
 nearly full.
 """
 
+import asyncio
 import sys
 
 from board.ota.excuses import SHORT_HEAP
@@ -47,6 +48,9 @@ class Trial:
     def excuses(self, task: str, error: BaseException) -> bool:
         """Whether that failure says nothing about this version."""
         is_outage = getattr(error, "is_outage", False)
+        if self.is_kept:  # The version has passed elsewhere, so its surroundings are to blame.
+            is_waiting = isinstance(error, (OSError, asyncio.TimeoutError))
+            is_outage = is_outage or is_waiting or not self._was_well
         if is_outage:
             self._was_well = False  # The trial starts again, as it does without a leader.
         try:
@@ -72,7 +76,9 @@ class Trial:
         self._was_well = bool(is_well)
         if ticks_diff(now, self._well_since) >= 1000 * WELL_S:
             self._measure(ticks_diff(now, self._well_since) >= 1000 * (WELL_S + LOW_HEAP_S))
-        elif ticks_diff(now, self._began) >= 1000 * MOST_S and not self.is_kept:
+        elif ticks_diff(now, self._began) >= 1000 * MOST_S:
+            if self.is_kept:  # A board on trial wouldn't restart to heal its radio.
+                return self._measure(False)
             why = "its node hears of no leader"
             if self.wifi and not self.wifi.is_up:
                 why = "it doesn't join its network: %s" % (self.wifi.reason or "no answer")

@@ -99,10 +99,8 @@ class Rollout:
                 )
             jobs += self._run_clients([i for i in wanted if i not in members], asked)
             self._judge.finish(partial(self._report_as, ""))
-            for job in self._unrecorded:
-                if job.is_on_trial and not self._judge.culprit:
-                    self._each([job], self._network.keep)
             self._roll_back_trials()
+            self._keep_trials()
         finally:
             self._network.cleanup.close()
             for job in self._unrecorded:
@@ -417,6 +415,17 @@ class Rollout:
                 self._network.roll_back(job)
             if job.has_rolled_back and not job.problem:
                 job.problem = f"it was rolled back: the app fails on {culprit.member.title}"
+
+    def _keep_trials(self) -> None:
+        """Make a sound version final on the boards that are still on trial."""
+        if self._judge.culprit and self._judge.culprit.is_app_blamed:
+            return
+        for job in self._unrecorded:
+            if job.is_on_trial and not job.problem:
+                try:
+                    self._network.keep(job)
+                except TROUBLE as e:
+                    job.problem, job.is_app_blamed = str(e), isinstance(e, ProgramError)
 
     # Helpers
 

@@ -232,6 +232,42 @@ def test_no_power_cut_undoes_a_deployment_that_has_ended(house, cut, off_s):
     assert not any("trial" in status for status in house.statuses().values())
 
 
+@pytest.mark.parametrize("deaf_s", [15, 200])
+def test_no_outage_undoes_a_deployment_that_has_ended(house, deaf_s):
+    write = "await asyncio.wait_for(node.dict('seen').set('n', 1), 4); await asyncio.sleep(5)"
+    jobs = deploy(house, task=f"while True: {write}")
+    assert [job.problem for job in jobs] == [""] * 3
+
+    for board in house.boards:
+        board.deaf_until = house.world.timeline.now + 1000 * deaf_s
+    pass_time(house, deaf_s + 40)
+
+    assert house.versions() == [jobs[0].mark] * 3
+
+
+COUNTER = """class Count:
+    max_bytes, total = 20, 0
+    def is_valid(self, payload): return True
+    def room_for(self, payload): return True
+    def apply(self, payload, now): self.total += 1; return b""
+    def query(self, payload): return b""
+    def snapshot(self): return []
+    def reset(self): self.total = 0
+    def restore(self, chunk): pass
+node.add_machine(1, Count())"""
+
+
+@pytest.mark.parametrize("house", [{"head": COUNTER}], indirect=True)
+def test_an_update_takes_no_snapshot_by_the_apps_old_code(house):
+    for number in range(130):
+        ask(house, "put", "count", b"%d" % number)
+
+    jobs = deploy(house, head=COUNTER, run=GOOD)
+
+    assert [job.problem for job in jobs] == [""] * 3
+    assert [status["flash"]["snapshot"] for status in house.statuses().values()] == [0] * 3
+
+
 def test_idle_followers_get_their_files_during_the_first_trial(house):
     ask(house, "transfer", 3)
     edit(house.described.folder, run=GOOD)
