@@ -31,7 +31,7 @@ def failure(radio: Radio) -> int:
     if radio.settings["protocol"] == LONG_RANGE:
         return NO_AP_FOUND
     refusals = (read("wifi.refusals") or "").split()
-    if radio.attempts <= len(refusals):
+    if 0 < radio.attempts <= len(refusals):
         return int(refusals[radio.attempts - 1])
     max_dbm, _, reason = (read("wifi.max_dbm") or os.getenv("RAFT_DESK_DBM") or "20").partition(" ")
     if radio.settings["txpower"] > float(max_dbm):

@@ -225,7 +225,7 @@ def _deploy(
         if options.is_flashing and on_cable and not any(job.problem for job in on_cable):
             if line := one_cable.next_step(described, found, options.at_once):
                 click.echo(line)
-    if on_trial := [job.member.title for job in jobs if job.is_on_trial]:
+    if on_trial := [job.member.title for job in jobs if job.is_on_trial and not job.problem]:
         click.echo(f"note: {', '.join(on_trial)}: {ON_TRIAL}", err=True)
     for line in dict.fromkeys(line for job in jobs for line in job.untried):
         click.echo(f"note: {line}", err=True)

@@ -131,6 +131,7 @@ class Job:
         """Record that the app fails on this board. Returns the error to report."""
         self.failure, self.is_app_blamed = failure, True
         what = f"apps/{self.app}.py" if self.app else "the new version"
-        return ProgramError(
-            f"{what} fails: {failure.splitlines()[-1]}; correct it, and deploy again"
-        )
+        error, remedy = failure.splitlines()[-1], "correct it, and deploy again"
+        if error.startswith("TimeoutError"):
+            remedy = f"if the network or a board was down meanwhile, deploy again; else {remedy}"
+        return ProgramError(f"{what} fails: {error}; {remedy}")

@@ -245,6 +245,12 @@ def test_no_outage_undoes_a_deployment_that_has_ended(house, deaf_s):
     assert house.versions() == [jobs[0].mark] * 3
 
 
+def test_a_timeout_during_the_trial_may_be_the_fault_of_the_network(house):
+    jobs = deploy(house, task="await asyncio.sleep(9); await asyncio.wait_for(asyncio.sleep(9), 1)")
+
+    assert any("if the network or a board was down" in job.problem for job in jobs)
+
+
 COUNTER = """class Count:
     max_bytes, total = 20, 0
     def is_valid(self, payload): return True
@@ -254,7 +260,7 @@ COUNTER = """class Count:
     def snapshot(self): return []
     def reset(self): self.total = 0
     def restore(self, chunk): pass
-node.add_machine(1, Count())"""
+node.machine("count", Count())"""
 
 
 @pytest.mark.parametrize("house", [{"head": COUNTER}], indirect=True)
