@@ -161,7 +161,9 @@ TWO_KINDS = "probe = dht.DHT22(machine.Pin(4)) if node.id < 250 else ds18x20.DS1
 SOUND = [
     TIMED % 90,
     daily("asyncio.Loop.create_task(asyncio.sleep(1))\nrelay.on()\nawait run.sleep(2)"),
-    "import hashlib, collections; collections.deque((), 4).append(hashlib.sha1('a').digest())",
+    daily(
+        "import hashlib, collections\ncollections.deque((), 4).append(hashlib.sha1('a').digest())"
+    ),
     daily("pass", "first = machine.Pin(26, machine.Pin.OUT, value=0)"),
     daily("pass", '[node.output(pin, "b", proof=18) for pin in (25, 27)]'),
     daily("pass", '[node.output(n, "b", proof=n + 7, stands_in=False) for n in (25, 27)]'),
