@@ -481,6 +481,11 @@ class Status:
         return self.fields.get("cause") == "update"
 
     @property
+    def has_own_machine(self) -> bool:
+        """Whether its app has added a state machine."""
+        return "machines" in self.fields
+
+    @property
     def has_settings(self) -> bool:
         return "settings" in self.fields
 

@@ -11,12 +11,11 @@ import sys
 import machine
 
 from board.supervision.safe_mode import END, UPDATING
-from raft.interpreter import IS_CLIENT, MAY_ADD_MACHINE
+from raft.interpreter import IS_CLIENT
 from raft.loader import keep
 from raft.wire.board_requests import (
     BEGIN,
     BEGIN_SMALL,
-    COMPACT,
     DATA_AT,
     DONE,
     FACTS,
@@ -31,11 +30,8 @@ from raft.wire.board_requests import (
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.ota.trial import Trial
-    from raft.node import Node
 
 REASON_BYTES = 512
-QUICK_ENTRIES = 100  # A start applies so many in about a second.
-ENTRY_BYTES = 100  # of a snapshot take as long to write as one entry to apply
 
 
 def answer(tasks, order) -> "bytes | None":
@@ -50,8 +46,6 @@ def answer(tasks, order) -> "bytes | None":
         return _reply_of(lambda: as_json(tasks, what))
     if what == WHY:
         return _reply_of(_failure)
-    if what == COMPACT and not IS_CLIENT:
-        return DONE + _compact(tasks.node)
     if what in (ROLL_BACK, KEEP) and trial:
         mark = tasks.node.about["deployed"]
         if order[DATA_AT:] != mark.encode():
@@ -90,16 +84,6 @@ def _is_handing_over(tasks, must_restart: bool) -> bool:
     if must_restart:
         restart(tasks, machine.reset, UPDATING)
     return must_restart
-
-
-def _compact(node: "Node") -> bytes:
-    compaction, snapshot = node.compaction, node.store.snapshot
-    worthwhile = snapshot.index + QUICK_ENTRIES + snapshot.size // ENTRY_BYTES
-    # The update may be the one that corrects the snapshots of the app's own state machine.
-    if MAY_ADD_MACHINE or node.applied < worthwhile or not compaction.is_allowed:
-        return b""
-    compaction.wanted = max(compaction.wanted, worthwhile)
-    return b"+"
 
 
 def _keep(trial: "Trial", mark: str) -> bytes:

@@ -30,5 +30,4 @@ WHY = 8  # Reply with the end of the text that the latest version has failed wit
 FACTS = 12  # Reply as to BEGIN, without `free` and `levels`.
 ROLL_BACK = 14  # mark: end the trial of that version as a failure.
 KEEP = 15  # mark: from now on, no power cut or outage ends that version's trial as a failure.
-COMPACT = 16  # Write a snapshot if that shortens the next start. Reply "+" until it is written.
 LINES, FAILURE = 10, 11  # See board/logs.py.

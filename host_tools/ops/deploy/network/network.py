@@ -15,6 +15,7 @@ from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
 from host_tools.device.log_parser import Item
+from host_tools.ops import capacity
 from host_tools.ops.deploy import plan, runs
 from host_tools.ops.deploy.network.transfer import Transfer, room_for
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError, VersionInDoubt
@@ -27,7 +28,8 @@ from host_tools.toolchain.firmware.linked_firmware import MAIN
 LOOK_S = 3.0  # for its status
 PAUSE_S = 0.25  # between two looks
 SWITCH_S = 2 * ANSWER_S  # until a board has started anew, if it has heard that it should
-COMPACT_S = 5.0  # for a snapshot before a restart
+QUICK_ENTRIES = 100  # A board's start applies so many in about a second.
+ENTRY_BYTES = 100  # of a snapshot take as long to write as one entry to apply
 TRIAL_S = 150.0  # until every trial has ended, and freed the heap that an order needs
 GOOD = 0  # the state of an accepted version (firmware/board/versions.py)
 BACK_S = 300.0  # until a board has tried a version, and gone back (firmware/board/ota/trial.py)
@@ -124,10 +126,13 @@ def roll_back(reached: Reached, node: int, mark: str) -> bool:
 
 def shorten_start(reached: Reached, node: int) -> None:
     """Let the node write a snapshot: applying a long log is most of a restart."""
-    with suppress(UpdateError), Updater(reached.described, LOOK_S) as asks:
-        end = asks.now() + COMPACT_S
-        while asks.order(node, wire.COMPACT) and asks.now() < end:
-            asks.pause(PAUSE_S)
+    status = reached.status
+    # The update may be the one that corrects the snapshots of the app's own state machine.
+    if status.has_own_machine or status.is_stopped_for_update or "flash" not in status.fields:
+        return
+    replayed = status.applied - status.flash.snapshot_index
+    if replayed >= QUICK_ENTRIES + status.flash.snapshot_bytes // ENTRY_BYTES:
+        capacity.compact(reached.described, node)
 
 
 def keep(reached: Reached, node: int, mark: str) -> None:
