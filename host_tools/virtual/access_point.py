@@ -2,14 +2,15 @@
 
 wifi.off       the network is out of reach; it may hold ESP-IDF's number of the reason
 wifi.password  the only password that is accepted
-wifi.address   the address that is given, which may change at any time; or RAFT_DESK_ADDRESS
-wifi.max_dbm   with more transmit power, attempts fail as a C3 SuperMini's do; or RAFT_DESK_DBM.
-               Behind a space it may hold the reason
+wifi.address   the address that is given, which may change at any time
+wifi.max_dbm   with more transmit power, attempts fail as a C3 SuperMini's do. Behind a space it
+               may hold the reason
 wifi.points    the signal of each access point in dBm, in the order in which they are found. Below
                -90, the handshake fails
 wifi.refusals  the reasons with which the first attempts after each start fail
 
-The reason 1001 stands for an attempt that gets no address.
+The reason 1001 stands for an attempt that gets no address. A blank board has no files, so a
+variable such as RAFT_DESK_MAX_DBM can take the place of each but the first.
 """
 
 import os
@@ -25,15 +26,15 @@ EMPTIES = 5  # something else may come between any two, though hardly between al
 
 def failure(radio: Radio) -> int:
     """As `Chip.link_failure`."""
-    off, password = read("wifi.off"), read("wifi.password")
+    off, password = read("wifi.off"), _setting("password")
     if off is not None:
         return int(off or NO_AP_FOUND)
     if radio.settings["protocol"] == LONG_RANGE:
         return NO_AP_FOUND
-    refusals = (read("wifi.refusals") or "").split()
+    refusals = (_setting("refusals") or "").split()
     if 0 < radio.attempts <= len(refusals):
         return int(refusals[radio.attempts - 1])
-    max_dbm, _, reason = (read("wifi.max_dbm") or os.getenv("RAFT_DESK_DBM") or "20").partition(" ")
+    max_dbm, _, reason = (_setting("max_dbm") or "20").partition(" ")
     if radio.settings["txpower"] > float(max_dbm):
         return int(reason or AUTH_EXPIRED)
     is_too_far = (signals() or [0])[radio.point] < MIN_DBM
@@ -41,7 +42,12 @@ def failure(radio: Radio) -> int:
 
 
 def signals():
-    return [int(dbm) for dbm in (read("wifi.points") or "").split()]
+    return [int(dbm) for dbm in (_setting("points") or "").split()]
+
+
+def _setting(name: str) -> "str | None":
+    text: str | None = read("wifi." + name) or os.getenv("RAFT_DESK_" + name.upper())
+    return text
 
 
 def read(path):
@@ -55,7 +61,7 @@ def read(path):
 
 
 def given_address():
-    return read("wifi.address") or os.getenv("RAFT_DESK_ADDRESS") or loopback.ADDRESSES[0]
+    return _setting("address") or loopback.ADDRESSES[0]
 
 
 def force_reopen(host: str, port: int) -> None:
