@@ -246,9 +246,11 @@ def test_no_outage_undoes_a_deployment_that_has_ended(house, deaf_s):
 
 
 def test_a_timeout_during_the_trial_may_be_the_fault_of_the_network(house):
-    jobs = deploy(house, task="await asyncio.sleep(9); await asyncio.wait_for(asyncio.sleep(9), 1)")
+    jobs = deploy(
+        house, task="await asyncio.sleep(9); await asyncio.wait_for(asyncio.Event().wait(), 1)"
+    )
 
-    assert any("if the network or a board was down" in job.problem for job in jobs)
+    assert "if the network or a board was down" in " ".join(job.problem for job in jobs)
 
 
 COUNTER = """class Count:

@@ -27,7 +27,7 @@ pytestmark = pytest.mark.slow
 KB = 1024
 ROOM = 2 * KB  # that the large app leaves; with more, a board may just hold a full store
 # The large app's plan counts on a loan of 12 KB. These boards lend only what its start needs.
-LOAN = 2 * KB
+LOAN = 3 * KB
 HEAP = f"{int(SCARCE_HEAP.removesuffix('k')) + LOAN // KB}k"
 
 
