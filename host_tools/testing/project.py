@@ -102,12 +102,16 @@ class Project:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, error_type: object, *rest: object) -> None:
+    def __exit__(self, error_type: object, error: BaseException | None, *rest: object) -> None:
         __tracebackhide__ = True  # for pytest
         found = self.findings
         self._journal.on_entry = None
         self._simulation.__exit__()
-        if found and self._check and error_type is None:
+        if error:  # A finding, such as the app's exception, is often the cause.
+            for finding in map(str, found):
+                if finding not in str(error):
+                    error.add_note(f"\nFound meanwhile: {finding}")
+        elif found and self._check:
             raise AssertionError("\n\n".join(map(str, found)))
 
     # Time

@@ -86,6 +86,16 @@ def test_an_exception_fails_the_test_and_shows_the_apps_own_lines(tmp_path):
     assert "prints: so far" in text and "firmware" not in text
 
 
+def test_a_failed_assertion_comes_with_the_apps_exception(tmp_path):
+    projects.make(tmp_path, "node.counter('hours/1')", 1)
+
+    with pytest.raises(AssertionError) as caught, Project(tmp_path) as project:
+        project.run(seconds=5)
+        assert project.driving(26)
+
+    assert "ValueError" in caught.value.__notes__[0]
+
+
 def test_a_wait_that_fails_says_what_has_happened(tmp_path):
     projects.make(tmp_path, "def broken(:", 1)
 
