@@ -128,6 +128,16 @@ class ClockConflict(NamedTuple):
     ahead_s: int
 
 
+class Election(NamedTuple):
+    """before: the previous leader, or 0. cause: "timeout", "handover", or empty if unknown."""
+
+    term: int
+    leader: int
+    before: int
+    cause: str
+    age_s: int
+
+
 class StateVersion(NamedTuple):
     """The versions of the replicated state that a node knows of."""
 
@@ -479,6 +489,11 @@ class Status:
     def is_stopped_for_update(self) -> bool:
         """Whether it has left its app out to make room for an update."""
         return self.fields.get("cause") == "update"
+
+    @property
+    def election(self) -> Election | None:
+        """The last change of leader that the node has seen since its start."""
+        return Election(*self.fields["election"]) if "election" in self.fields else None
 
     @property
     def has_own_machine(self) -> bool:

@@ -15,7 +15,10 @@ NEWS = {
         "it hears no leader for {timeout_ms} ms, and asks who would vote for it",
         "it hears no leader in term {term}, and asks who would vote for it",
     ),
-    "candidate": "it stands for election in term {term}",
+    "candidate": (
+        "it stands for election in term {term} as node {handover} hands over",
+        "it stands for election in term {term}",
+    ),
     "voted": "it votes for node {candidate} in term {term}",
     "vote_refused": "it refuses node {candidate} a vote in term {term}: {reason}",
     "no_winner": "term {term} ended without a leader, as far as it knows",
@@ -35,7 +38,7 @@ NEWS = {
     "members": ("the voters are {voters}; without a vote: {others}", "the voters are {voters}"),
     "found": "it has found node {peer} at {ip}",
     "moved": "it has found node {peer} at another address, {ip}",
-    "wifi_up": "it has joined the Wi-Fi as {ip}",
+    "wifi_up": "it has been in the Wi-Fi for a second, as {ip}",  # The node doesn't wait for that.
     "tx_power": "it tries to join with {dbm} dBm of transmit power",
     "channel": "it moves the cluster to the router's channel, {channel}",
     "address": "it has a new address, {ip}",

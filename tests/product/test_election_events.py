@@ -100,3 +100,24 @@ def test_a_reader_on_the_network_loses_other_lines_first(tmp_path, cause):
         lines_from(4)
         board.node.evict()
         assert not board.node.evict
+
+
+def test_each_node_remembers_the_last_election_with_its_cause_and_age(tmp_path):
+    with running(tmp_path, "") as pump:
+        first, second, third = leader_first(pump)
+
+        def remembered(*boards):
+            pump.simulation.run(7)
+            found = [board.node.status()["election"] for board in boards]
+            assert all(4 <= age_s <= 7 for *_, age_s in found)
+            return {tuple(one[1:4]) for one in found}
+
+        with pump.simulation.computer().client() as client:
+            client.transfer(second.node.id)
+        old, new = first.node.id, second.node.id
+        assert remembered(first, second, third) == {(new, old, "handover")}
+        assert [fields["handover"] for _, fields in events(pump, "candidate")] == [str(old)]
+
+        second.cut_power()
+        until(pump, lambda: first.node.core.leading or third.node.core.leading)
+        assert remembered(first, third) == {(first.node.core.leader, new, "timeout")}

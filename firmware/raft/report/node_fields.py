@@ -1,4 +1,4 @@
-"""The fields of a status that describe a node's store and faults."""
+"""The fields of a status that describe a node's store, faults and last election."""
 
 from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA
@@ -10,7 +10,16 @@ if TYPE_CHECKING:
 
 def node_fields(node: "Node") -> list:
     """Return several small dicts, because a fragmented heap has no room for a large one."""
-    return [_state(node), _trouble(node)]
+    return [_state(node), _trouble(node), _election(node)]
+
+
+def _election(node: "Node") -> dict:
+    """The cause is empty if the node has missed the request for votes."""
+    reporter = node._reporter
+    term, leader, before, at_ms = reporter.election
+    cause = {2 * term: "timeout", 2 * term + 1: "handover"}.get(reporter.campaign, "")
+    age_s = (node.events.uptime() - at_ms) // 1000
+    return {"election": [term, leader, before, cause, age_s]} if leader else {}
 
 
 def _state(node: "Node") -> dict:

@@ -26,6 +26,10 @@ if TYPE_CHECKING:
 class Reporter:
     """Owns what was last reported of a node. It also passes each change on to the other owners."""
 
+    # The last election that had a winner: its term, its winner, the leader before, and the uptime
+    election = 0, 0, 0, 0
+    campaign = 0  # Of the last request for votes: twice its term, plus 1 if it was a transfer.
+
     def __init__(self, node: "Wiring") -> None:
         self._node = node
         self._role = self._term = self._leader = -1
@@ -44,6 +48,8 @@ class Reporter:
     def on_vote_request(self, m: "Message") -> None:
         """Call it before the core's step. The report waits until the reply is durable and sent."""
         reason = self._node.core.refusal(m)
+        if m.kind == VOTE:
+            self.campaign = 2 * m.term + m.is_transfer
         # Within a term, a candidate can get from a refused pre-vote to a refused vote to a vote.
         # Anything else is a retry.
         progress = 3 * m.term + (m.kind == VOTE) + (not reason)
@@ -105,11 +111,16 @@ class Reporter:
         self._role = core.role
         self._term = core.term
         self._leader = core.leader
+        if core.leader and core.term != self.election[0]:
+            self.election = core.term, core.leader, self.election[1], node.events.uptime()
         fields = {"term": core.term, "last": core.log.last}
         if core.role == PRE_CANDIDATE:
             fields["timeout_ms"] = self._waited_ms
         elif core.role == CANDIDATE:
             fields["voters"] = len(core.members.voters)
+            self.campaign = 2 * core.term + core._is_transfer
+            if core._is_transfer:
+                fields["handover"] = core.last_leader
         elif core.role != LEADER and core.leader:
             fields["leader"] = core.leader
         node.events(ROLES[core.role], **fields)

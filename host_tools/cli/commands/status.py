@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from host_tools import text
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import (
     NEGATIVE,
@@ -32,6 +33,11 @@ from host_tools.ui import tables
 WAIT_S = 1.0
 # A node that has replied gets longer for each further request: a short heap has to load code.
 REPLY_S = 3.0
+ELECTION_CAUSES = {
+    "handover": "because node {} handed over",
+    "timeout": "because it heard node {} no more",
+    "": "in place of node {}",
+}
 
 
 @click.command()
@@ -136,9 +142,26 @@ def _lines(found: Survey, flash: bool) -> Iterator[str]:
         rest = "; not every board knows it yet: see `raftctl time`" * (len(known) < len(clocks))
         yield f"time of day: {time_of_day.shown(cluster, utc)}, from {source}{rest}"
     if not flash:
+        yield _last_election(found)
         yield page.line(cluster, dict.fromkeys([*found.boards, *found.busy], ""))
     yield from findings.remarks(found)
     yield from _resting(cluster, set(cluster.nodes) - {*found.nodes, *found.busy})
+
+
+def _last_election(found: Survey) -> str:
+    seen = {node: status.election for node, status in found.nodes.items() if status.election}
+    if not seen:
+        return ""
+    # The winner knows the cause, and a node that has restarted knows no earlier leader.
+    term, leader = max(seen.values())[:2]
+    reports = [seen[node] for node in sorted(seen, key=lambda node: node != leader)]
+    reports = [one for one in reports if one.term == term]
+    before = next((one.before for one in reports if one.before), 0)
+    why = ELECTION_CAUSES[next((one.cause for one in reports if one.cause), "")]
+    if before in (0, leader):
+        why = "again, after a time without a leader" if before else "after the nodes' start"
+    age = text.duration(1000 * max(one.age_s for one in reports))
+    return f"node {leader} was elected {age} ago, in term {term}, {why.format(before)}"
 
 
 def _require_service(found: Survey, client: Client) -> None:
