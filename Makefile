@@ -104,10 +104,11 @@ test: TIER := quick $(if $(ARGS),,--budget=$(BUDGET))
 test: $(if $(ARGS),$(TESTING),$(QUICK))  ## run the quick tests of every package, or the tests named (ARGS="-k election")
 	$(run_tests)
 
-# CI is cleared, because this target leaves interpreters out on purpose.
+# CI is cleared, because this target leaves interpreters out on purpose. Only tests/ has tiers.
 test-core: $(CORE)  ## test the Raft core alone, under CPython and one MicroPython if there is one
 	@$(BIN)/python -m host_tools.micropython --one || echo "Going on with CPython alone." >&2
-	@CI= $(BIN)/python -m pytest --quiet -n 2 --tier quick -o testpaths=tests/firmware/consensus $(ARGS)
+	@CI= $(BIN)/python -m pytest --quiet --tb=short -n 2 -o testpaths=tests/firmware/consensus \
+	    $(if $(filter-out tests/%,$(filter %.py,$(ARGS))),,--tier quick) $(ARGS)
 
 test-app: $(VENV)/dev  ## run your own app's tests, the files test_*.py in this folder
 	$(if $(wildcard test_*.py),,$(error there is no test_*.py here: `make init ARGS=--starter` writes one))

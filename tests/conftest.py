@@ -28,6 +28,8 @@ LONGEST_FILES = (
     "tests/host_tools/ops/test_problems.py",
     "tests/product/test_product.py",
 )
+# Failures of the paper's rules are reported first, since the others mostly follow from them.
+PAPER = "lost_entries", "request_vote", "append_entries", "rules_for_servers", "safety"
 IMPORTED = pytest.StashKey[set[str]]()  # the product's modules that collection has imported
 
 # Each of these has downloads, and a target in the Makefile.
@@ -163,7 +165,14 @@ def missing(config: pytest.Config) -> dict[str, str]:
     return {name: why for name, why in portable.machine_survey()[1].items() if name not in unused}
 
 
+def report_order(report: pytest.TestReport) -> tuple[bool, int]:
+    files = [f"tests/firmware/consensus/test_{name}.py" for name in PAPER] + [report.fspath]
+    return interpreter_of(report.nodeid) != CPYTHON, files.index(report.fspath)
+
+
 def pytest_sessionfinish(session: pytest.Session) -> None:
+    if terminal := session.config.pluginmanager.get_plugin("terminalreporter"):
+        terminal.stats.get("failed", []).sort(key=report_order)
     if is_ci() and missing(session.config) and session.exitstatus == pytest.ExitCode.OK:
         session.exitstatus = pytest.ExitCode.TESTS_FAILED
 

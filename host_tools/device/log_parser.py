@@ -128,9 +128,7 @@ class LogParser:
             yield from self._end_group(at)  # it was cut off
         if event:
             self.node = event.node
-            said = " ".join([event.what, *(f"{k}={v}" for k, v in event.facts.items())])
-            facts = {name: _number(value) for name, value in event.facts.items()}
-            yield Item(at, self.port, self.node, "event", said, facts, event.ms, raw)
+            yield item_of(event, at, self.port, raw)
         elif reset := _reset(text):
             why, facts = reset
             yield Item(at, self.port, self.node, "reset", f"reset: {why}", facts, raw=raw)
@@ -199,6 +197,13 @@ def parse(line: str) -> Event | None:
         return None
     facts = dict(fact.split("=", 1) for fact in match[4].split())
     return Event(int(match[1]), int(match[2]), match[3], facts)
+
+
+def item_of(event: Event, at: float, port: str = "", raw: bytes = b"") -> Item:
+    """Without a port, it is named after the node."""
+    said = " ".join([event.what, *(f"{k}={v}" for k, v in event.facts.items())])
+    facts = {name: _number(value) for name, value in event.facts.items()}
+    return Item(at, port or f"n{event.node}", event.node, "event", said, facts, event.ms, raw)
 
 
 def split_line(line: str) -> list[str]:

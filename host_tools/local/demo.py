@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from host_tools import text
 from host_tools.client import Client, ClusterError
@@ -18,7 +18,7 @@ from host_tools.client.status import Statuses, parsed
 from host_tools.compat import IS_WINDOWS
 from host_tools.config.cluster import Cluster
 from host_tools.device import event_words, log_parser
-from host_tools.local.elections import Elections, Line
+from host_tools.device.story import EVENTS, Story
 from host_tools.local.launcher import FLASH_FILE, state_folder
 from host_tools.local.load import Load
 from host_tools.local.replay import Replay, ReplayError, replay
@@ -43,6 +43,18 @@ STALLED_S = 10.0  # a node that applies nothing for so long won't catch up
 
 class DemoError(Exception):
     """The cluster did not do what it must."""
+
+
+class Line(NamedTuple):
+    """A line of the demonstration. at: monotonic s. node: who prints it; None for the demo itself.
+
+    topic: an event's name, or another word by which a terminal chooses the colour.
+    """
+
+    at: float
+    node: int | None
+    text: str
+    topic: str = ""
 
 
 class Screen(Protocol):
@@ -156,8 +168,10 @@ class Demo:
         self._writer = Writer(cluster.path)
         self._watcher = Client(cluster.path, POLL_S)
         self._statuses: Statuses = {}
-        self._elections = Elections(len(cluster.nodes))
-        self._elections_lock = threading.Lock()  # each node has a thread that reads its lines
+        self._story = Story(len(cluster.nodes))
+        self._steps: list[log_parser.Item] = []  # of elections, in order, until they are shown
+        self._elections = 0  # that were won
+        self._story_lock = threading.Lock()  # each node has a thread that reads its lines
         self._said_at = 0.0
         self._progress_at = 0.0  # of the latest event that isn't a periodic report
         self._recovered: dict[int, int] = {}  # the last entry in each node's log at its start
@@ -242,17 +256,33 @@ class Demo:
         self._say(f"started {text.nodes(nodes)}{remark}")
 
     def _show_election(self) -> None:
-        lines: list[Line] = []
+        """In at most five lines: of each kind of step towards the newest victory, the last one."""
 
-        def is_described() -> bool:
-            with self._elections_lock:
-                lines.extend(self._elections.describe(self._said_at))
-            return bool(lines)
+        def victory() -> log_parser.Item | None:
+            self._tell([])
+            return next((step for step in reversed(self._steps) if step.what == "leader"), None)
 
-        if not self._is_raw:
-            self._until(is_described, UP_S, "no majority has reported its votes")
-        for line in lines:
-            self._screen.say(line)
+        if self._is_raw:
+            return
+        self._until(victory, UP_S, "no node has reported its election")
+        won = victory()
+        assert won
+        end, last = self._steps.index(won) + 1, {}
+        for step in self._steps[:end]:
+            if step.facts.get("candidate", step.node) == won.node or step.what == "no_winner":
+                last[step.what] = step
+        for step in self._steps[:end]:
+            is_shown = step.what not in ("follower", "vote_refused") and last.get(step.what) is step
+            if is_shown and step.at >= self._said_at:
+                words = step.words or event_words.sentence(step.what, step.facts)
+                self._screen.say(Line(step.at, step.node, words, step.what))
+        del self._steps[:end]
+
+    def _tell(self, items: list[log_parser.Item]) -> None:
+        with self._story_lock:
+            told = self._story.told(items)
+            self._elections += sum(item.what == "leader" for item in told)
+            self._steps += [] if self._is_raw else told
 
     def _say(self, words: str, topic: str = "", at: float | None = None) -> None:
         self._said_at = at or time.monotonic()
@@ -281,7 +311,7 @@ class Demo:
         self._catch_up(self._processes.nodes)
         self._until(self._is_settled, UP_S, "the nodes do not agree on the end of the log")
         commit = self._statuses[self._leader()].commit
-        self.result.elections = self._elections.count  # without the handovers of nodes that stop
+        self.result.elections = self._elections  # without the handovers of nodes that stop
         for node, status in self._processes.stop().items():
             if status != 0:
                 raise DemoError(f"node {node} ended with status {status} at SIGTERM")
@@ -357,8 +387,8 @@ class Demo:
         if event is None:
             self._screen.say(Line(now, node, f"| {line}"))
             return
-        with self._elections_lock:
-            self._elections.take(event.node, event.what, event.facts, now)
+        if event.what in EVENTS:
+            self._tell([log_parser.item_of(event, now)])
         if event.what != "stat":
             self._progress_at = now
         if event.what == "recovered":

@@ -1,5 +1,7 @@
 """Boards watched over their serial ports, all at once."""
 
+import codecs
+import heapq
 import json
 import queue
 import re
@@ -20,10 +22,9 @@ from rich.text import Text
 from host_tools import compat
 from host_tools.client.overview import leader_of
 from host_tools.device import app_failures, event_words, healing, ports
-from host_tools.device.log_parser import Item, LogParser
+from host_tools.device.log_parser import UNPRINTABLE, Item, LogParser
 from host_tools.device.probe import ENTER
 from host_tools.files import append, make_folder
-from host_tools.local.elections import Elections
 from host_tools.raftlib import ROLES
 from host_tools.toolchain import symbols
 from host_tools.ui import tables
@@ -37,6 +38,7 @@ REPORTS = (*ROLES, "stat")  # the events that state a board's role
 KEYS = "Ctrl-] quits"
 WITHOUT_VOTE = "client", "learner"  # roles
 OWN = "--"  # in the place of a board's time: said by the monitor itself
+OWN_LINE = b"[monitor] "  # the same in a saved log
 NUMBERS = "term", "heap", "restarts", "blocked_ms"  # fields that the table computes with
 # The `cause` of the first isn't that of a blamed task, and the others name an election's term.
 NOT_OF_BOARD = "heal", "voted", "vote_refused", "no_winner"
@@ -254,22 +256,6 @@ def _note_vote(row: tables.Row, item: Item) -> None:
         row.facts.pop("vote", None)
 
 
-class Tallies:
-    """Words each vote as the demo does, with the candidate's count so far."""
-
-    def __init__(self, watched: int) -> None:
-        self._watched = watched
-        self._elections = Elections(0)
-
-    def worded(self, item: Item) -> Item:
-        self._elections.take(item.node or 0, item.what, item.facts, item.at)
-        # A count would mislead unless every voter is watched.
-        if item.what != "voted" or not 0 < self._elections.voters <= self._watched:
-            return item
-        term, candidate = item.facts.get("term", 0), item.facts.get("candidate", 0)
-        return replace(item, words=self._elections.tally(term, candidate))
-
-
 class Lines:
     """The stream as plain lines. in_words: see `shown`."""
 
@@ -361,7 +347,7 @@ class Filter:
 
 
 class LogError(Exception):
-    """The log folder can't be written to; the message says why."""
+    """A log can't be written or read; the message says why."""
 
 
 class Logs:
@@ -380,9 +366,9 @@ class Logs:
         """Raises LogError."""
         texts: defaultdict[str, bytearray] = defaultdict(bytearray)
         for item in items:
-            if item.kind != "port":
+            if item.raw or item.node is not None and not item.is_aside:
                 stamp = host_time(item).isoformat(timespec="milliseconds").encode()
-                for line in item.raw.split(b"\n"):
+                for line in (item.raw or OWN_LINE + item.text.encode()).split(b"\n"):
                     texts[label(item)] += stamp + b" " + line + b"\n"
         with self._explained():
             for name, text in texts.items():
@@ -397,6 +383,31 @@ class Logs:
             raise LogError(
                 f"no logs can be written in {self._folder} ({e.strerror}): choose another folder"
             ) from e
+
+
+def saved(files: Iterable[Path]) -> Iterator[Item]:
+    """The items of files that `Logs` has written, in the order of their times. Raises LogError."""
+    return heapq.merge(*map(_saved_in, files), key=lambda item: item.at)
+
+
+def _saved_in(file: Path) -> Iterator[Item]:
+    parser, at = LogParser(file.stem), None
+    try:
+        with file.open("rb") as lines:
+            for line in lines:
+                stamp, _, rest = line.removeprefix(codecs.BOM_UTF8).partition(b" ")
+                with suppress(ValueError):  # Any other line keeps the time of the one before it.
+                    at, line = datetime.fromisoformat(stamp.decode()).timestamp(), rest
+                if at is None and line.strip():
+                    raise LogError(f"{file} doesn't start with a time: --log-dir hasn't written it")
+                if at and line.startswith(OWN_LINE):
+                    words = line.removeprefix(OWN_LINE).decode(errors="replace").strip()
+                    yield parser.told(at, "saved", UNPRINTABLE.sub("\ufffd", words))
+                else:
+                    yield from parser.feed(line, at or 0)
+    except OSError as e:
+        raise LogError(f"{file} can't be read: {e.strerror}") from e
+    yield from parser.rest(at or 0, quiet_s=0)
 
 
 def label(item: Item) -> str:

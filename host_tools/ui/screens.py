@@ -13,8 +13,7 @@ from rich.text import Text
 from host_tools import compat
 from host_tools.client.status import Statuses
 from host_tools.config.cluster import Cluster
-from host_tools.local.demo import Result
-from host_tools.local.elections import Line
+from host_tools.local.demo import Line, Result
 from host_tools.ui import tables
 
 QUIT_KEYS = b"qQ"

@@ -5,11 +5,12 @@ A record is a list: a letter, when (ms), and then
     s  node, what has changed of its state: see `STATE`
     l  node, index, [term, count, term, count...], begins: its log has these entries from that index
        on, and none behind them; begins: and none before that it could show
-    e  index, term, text, session: what is in an entry; told by whoever appends it as a leader, and
-       of old ones by all. session: of the client, the index of the entry that opened it
+    e  index, term, text, session, number: what is in an entry; told by whoever appends it as a
+       leader, and of old ones by all. session, number: of a client's command, and else 0
     m  from, to, kind, ms, term, index, log term, commit, ctx, [the term of each entry], more:
-       a message, its fields as in messages.py; ms: how long it is under way; -1: it is lost;
-       more: so many others of its kind went the same way since, and aren't told
+       a message, its fields as in messages.py; ms: how long it is under way, negative if it is
+       lost; more: so many others of its kind went the same way since, and aren't told
+    v  node, event, fields: an event of an election. Only a scenario records these
 """
 
 from struct import unpack_from
@@ -26,8 +27,7 @@ from raft.wire.messages import COMMAND, CONFIG, EMPTY_BYTES, HEADER_BYTES, HIDDE
 # role, term, vote, leader, commit, last: as `raftctl status` has them. snapshot: the last entry
 # that it stands for. timer: [elapsed, of]: ms of an election timeout, told when it has begun anew;
 # null for a leader. match: of each follower, as its leader knows it. voters, others: the members,
-# in the newest configuration that it has. Now and then there are, too: silence: ms since a leader
-# was heard, when the role has changed; cut: whom it doesn't reach, as it was told (tracing.py).
+# in the newest configuration that it has.
 STATE = (
     "role", "term", "vote", "leader", "commit", "last", "snapshot", "timer", "match", "voters",
     "others",
@@ -154,29 +154,17 @@ class Teller:
         if self._from:
             self._tell_log()
         changed = {}
-        found = self._found()
+        found = state_of(self._core)
+        found["timer"] = self._timer()
         for name in found:
             if name not in self._state or self._state[name] != found[name]:
                 changed[name] = found[name]
         if not changed:
             return
-        if "role" in changed and self._core.silence_ms:
-            changed["silence"] = self._core.silence_ms
         self._state.update(changed)
         if changed.get("timer"):
             changed["timer"] = changed["timer"][:2]  # when it has begun only tells it from others
         self._tell(["s", self._now(), self._node.id, changed])
-
-    def _found(self):
-        core = self._core
-        log = core.log
-        members = core.members
-        return {
-            "role": core.role_name(), "term": core.term, "vote": core.vote, "leader": core.leader,
-            "commit": core.commit, "last": log.last, "snapshot": log.snapshot().index,
-            "timer": self._timer(), "voters": list(members.voters), "others": list(members.others),
-            "match": _matches(core),
-        }  # fmt: skip
 
     def _timer(self):
         """The same as before unless the timeout has begun anew."""
@@ -216,22 +204,32 @@ class Teller:
 
     def _tell_entry(self, index, entry):
         text, session = text_of(entry)
-        self._tell(["e", self._now(), index, entry[0], text, session])
+        number = session and unpack_from("<I", entry[2], STAMP_BYTES + 4)[0]
+        self._tell(["e", self._now(), index, entry[0], text, session, number])
 
     def _tell_log(self):
-        runs = []
-        for term in self._terms:
-            if runs and runs[-2] == term:
-                runs[-1] += 1
-            else:
-                runs += [term, 1]
-        self._tell(["l", self._now(), self._node.id, self._from, runs, self._begins])
+        self._tell(
+            ["l", self._now(), self._node.id, self._from, runs_of(self._terms), self._begins]
+        )
         self._from, self._terms, self._begins = 0, [], False
 
 
-def _matches(core):
-    found = {}
-    if core.leading:
-        for peer in core.peers.values():
-            found[str(peer.node)] = peer.match
-    return found
+def state_of(core) -> dict:
+    """All of STATE but the timer."""
+    log, members = core.log, core.members
+    return {
+        "role": core.role_name(), "term": core.term, "vote": core.vote, "leader": core.leader,
+        "commit": core.commit, "last": log.last, "snapshot": log.snapshot().index,
+        "voters": list(members.voters), "others": list(members.others),
+        "match": {str(peer.node): peer.match for peer in core.peers.values()},
+    }  # fmt: skip
+
+
+def runs_of(terms: "list[int]") -> "list[int]":
+    runs: list[int] = []
+    for term in terms:
+        if runs and runs[-2] == term:
+            runs[-1] += 1
+        else:
+            runs += [term, 1]
+    return runs

@@ -10,13 +10,11 @@ It sends lists of records in JSON (trace_records.py), and gets orders: a JSON ob
 
     slow    as above
     delay   ms of this node's clock that what it sends to others is under way, about
-    late    the same for some of them, by id
     loss    how much of that is lost, in percent
     cut     ids of whom it doesn't reach
     all     whether it tells what is in each entry that it gets
     whole   it tells all that it has once more
-    timer   in so many ms its election timeout has run out
-    do      "timeout": it has now
+    do      "timeout": its election timeout has run out
 """
 
 import asyncio
@@ -114,7 +112,6 @@ class _Tap:
         self._ticks_ms, self._diff, self._sleep_ms, self._pace = _real
         self._delay = 0
         self._loss = 0
-        self._late = {}
         self._cut = ()
         self._records = []
         self._under_way = []  # tasks: a loop keeps none of its own
@@ -152,7 +149,7 @@ class _Tap:
         node = self._node
         to = data[3]
         is_lost = to in self._cut or (self._loss and node.draw(1, 100) <= self._loss)
-        ms = self._late.get(str(to), self._delay)
+        ms = self._delay
         if ms:
             ms = node.draw(ms * 3 // 4, ms * 5 // 4)  # no two are equally fast
         self._tell_letter(data, -1 if is_lost else ms * self._pace.slow)
@@ -196,10 +193,7 @@ class _Tap:
                 return
             self._delay = order.get("delay", self._delay)
             self._loss = order.get("loss", self._loss)
-            self._late = order.get("late", self._late)
-            if "cut" in order:
-                self._cut = order["cut"]
-                self._records.append(["s", self._now(), self._node.id, {"cut": self._cut}])
+            self._cut = order.get("cut", self._cut)
             if "slow" in order:
                 self._pace.change(order["slow"])
                 self._teller.forget_timer()
@@ -207,10 +201,6 @@ class _Tap:
                 self._teller.tells_all = order["all"]
             if "whole" in order:
                 self._teller.forget()
-            if "timer" in order:
-                core = self._node.core
-                core.election_timeout = core.election_elapsed + order["timer"]
-                self._teller.forget_timer()
             if order.get("do") == "timeout":
                 self._node.do(self._time_out)
 
@@ -218,4 +208,5 @@ class _Tap:
         core = self._node.core
         if not core.leading:
             core.election_elapsed = core.timeout_ms()
+            self._node._reporter.before_tick()
             core.tick()

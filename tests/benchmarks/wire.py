@@ -2,13 +2,13 @@
 
 from collections import deque
 
+from host_tools.scenarios.driver import drive
 from raft.consensus.raft import Raft
 from raft.consensus.state import LEADER
 from raft.members import founders
 from raft.storage.log import Log
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND, EMPTY_BYTES, Message
-from tests.support.driver import drive
 from tests.support.flash import RamFlash
 from tests.support.sealing import codec
 from tests.support.solo import put

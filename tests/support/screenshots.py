@@ -16,6 +16,8 @@ from rich.style import Style
 from rich.text import Text
 
 from host_tools.raftlib import FIRMWARE
+from host_tools.scenarios import scenes
+from host_tools.ui.web.scenario_report import as_page
 from tests.boards.board import several
 from tests.boards.page import PASSWORD, serving
 from tests.boards.several_boards import CHIP, Desk
@@ -117,21 +119,18 @@ def monitor() -> None:
 
 
 def view() -> None:
-    """A leader that was cut off has an entry that nobody else has; the others lead on.
-
-    The whole run is kept, too: as a page that plays.
-    """
+    """The scene in which each side of a partition has an entry. It is kept as a page, too."""
+    title = "A write on each side"
+    page = as_page(title, scenes.play(scenes.SCENES[title]).recording.records())
+    (FOLDER / "view.html").write_text(page, encoding="utf-8")
     with (
         tempfile.TemporaryDirectory() as name,
-        opened(1280, 900) as browser,
-        viewed(Path(name), "--record", str(FOLDER / "view.html")) as address,
+        opened(1366, 900) as browser,
+        viewed(Path(name), "--nodes", "1") as address,
     ):
-        browser.driver.get(address)
-        browser.button("A leader cut off").click()
-        browser.wait(lambda: "gets the same write" in browser.text("#events"))
-        browser.wait(lambda: len(browser.all("#logs .open")) > 1 and browser.all(".letter.append"))
+        browser.driver.get(f"{address}scene-each_side")
+        browser.wait(lambda: "commits entry 4" in browser.text("#events"))
         browser.driver.save_screenshot(str(FOLDER / "view.png"))
-        browser.wait(lambda: "the leader has something else there" in browser.text("#events"))
 
 
 def greenhouse() -> None:

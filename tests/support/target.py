@@ -13,7 +13,7 @@ from raft.wire.messages import (
     PRE_VOTE_REPLY,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.group import GRANTED, HIGH_MS, letter
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, letter
 from tests.support import sealing
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET

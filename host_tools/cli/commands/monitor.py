@@ -1,5 +1,6 @@
 """`raftctl monitor`"""
 
+import os
 import re
 import sys
 from collections.abc import Sequence
@@ -13,6 +14,7 @@ from host_tools.cli.commands.logs import members_named, words_option
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, json_option, ports_of
 from host_tools.config import cluster
 from host_tools.device import ports, search
+from host_tools.device.story import Story
 from host_tools.ops import capacity, remote_logs
 from host_tools.terminal import has_keyboard
 from host_tools.ui import tables
@@ -23,19 +25,20 @@ from host_tools.ui.monitor import (
     Lines,
     LogError,
     Logs,
-    Tallies,
     Terminal,
     Watcher,
+    saved,
 )
 from host_tools.ui.screens import Keyboard
-from host_tools.ui.story import Story
 
 QUIT_KEYS = b"\x1d"  # Ctrl-], as with miniterm, idf.py and mpremote
 LOOK_S = 0.1  # between two looks at the keyboard, and of the screen
 
 
 @click.command()
-@click.argument("names", nargs=-1, metavar="[NODES|PORTS]", shell_complete=completion.found_ports)
+@click.argument(
+    "names", nargs=-1, metavar="[NODES|PORTS|FILES]", shell_complete=completion.found_ports
+)
 @cluster_option
 @words_option
 @json_option
@@ -67,6 +70,8 @@ def monitor(
     sends no reset, and waits for a port that disappears. If no board is on USB, those of
     cluster.toml are watched over the network.
 
+    FILES are those that --log-dir has saved, or their folder. They are retold at once.
+
     Tracebacks get their names and messages back from symbols/ beside cluster.toml, for boards that
     were deployed from here.
 
@@ -80,6 +85,10 @@ def monitor(
     """
     try:
         chosen = Filter(pattern, in_words and not as_json)
+        if files := _saved_files(names):
+            if log_dir:
+                raise click.UsageError("these lines are saved already: leave out --log-dir")
+            return retell(files, in_words, as_json, chosen)
         on_usb = ports.unused(ports.found()) if names else _boards_on_usb(cluster_file)
         if all(map(str.isdecimal, names)) and cluster_file.exists() and not on_usb:
             described = cluster.load(cluster_file)
@@ -94,6 +103,29 @@ def monitor(
         raise Failure(str(e), NOT_POSSIBLE) from e
     except KeyboardInterrupt:
         return  # as Ctrl-]
+
+
+def _saved_files(names: Sequence[str]) -> list[Path]:
+    """Empty if the names are nodes or ports."""
+    paths = [Path(name) for name in names if not name.isdecimal()]
+    if not any(os.path.isdir(path) or path.suffix == ".log" for path in paths):
+        return []
+    files = [one for path in paths for one in (sorted(path.glob("*.log")) or [path])]
+    if len(paths) < len(names) or not all(map(os.path.isfile, files)):
+        raise LogError(f"not all of {', '.join(names)} are saved logs, or folders that have any")
+    return list(dict.fromkeys(files))
+
+
+def retell(files: Sequence[Path], in_words: bool, as_json: bool, chosen: Filter) -> None:
+    stems, at = [file.stem for file in files], 0.0
+    screen = JsonLines(sys.stdout) if as_json else Lines(stems, sys.stdout, in_words)
+    story = Story(len(files), lambda: at) if in_words and not as_json else None
+    for item in saved(files):
+        at = item.at
+        screen.show(
+            [*filter(chosen.passes, story.told([]) + story.told([item]) if story else [item])]
+        )
+    screen.show([*filter(chosen.passes, story.told([], hold_s=0) if story else [])])
 
 
 def _boards_on_usb(cluster_file: Path) -> list[str]:
@@ -114,7 +146,7 @@ def watch(
     log_dir: Path | None,
 ) -> None:
     """Until Ctrl-] is pressed."""
-    glance, tallies, console = Glance(), Tallies(len(names)), tables.console()
+    glance, console = Glance(), tables.console()
     with ExitStack() as stack:
         logs = Logs(log_dir) if log_dir else None
         stack.enter_context(watcher)
@@ -128,7 +160,7 @@ def watch(
             screen = stack.enter_context(Terminal(names, glance, console, in_words))
         else:
             screen = Lines(names, sys.stdout, in_words)
-        story = Story(len(names)) if in_words and isinstance(screen, Terminal) else None
+        story = Story(len(names)) if in_words and not as_json else None
         if story:  # What is still held back at the end
             stack.callback(lambda: screen.show([*filter(chosen.passes, story.told([], hold_s=0))]))
         while not (keyboard and keyboard.pressed(QUIT_KEYS)):
@@ -137,5 +169,5 @@ def watch(
                 logs.write(items)
             for item in items:
                 glance.take(item)
-            told = story.told(items) if story else map(tallies.worded, items)
+            told = story.told(items) if story else items
             screen.show([*filter(chosen.passes, told)])

@@ -8,21 +8,21 @@ from typing import Any
 
 from host_tools import text
 from host_tools.config.cluster import Cluster
-from host_tools.device import event_words
 from host_tools.device.log_parser import Item
 from host_tools.device.ports import PortError
 from host_tools.raftlib import ROLES
 from host_tools.ui.monitor import REPORTS, SILENT_S, Watcher
 
 LISTEN_S = 0.05
-UNTOLD = "recovered", "members", "found", "board", "link", "links"  # they would crowd the page
+# These would crowd the page.
+UNTOLD = "stat", "recovered", "members", "found", "board", "link", "links"
 
 
 class Boards:
     """Those of a cluster that are at these ports; a context manager.
 
     heard: the nodes that tell by themselves what role they have. on_state(node, state): that, by
-    the names of virtual/trace_records.py. on_line(node, words): what else happens there.
+    the names of virtual/trace_records.py. on_line(node, item): what else happens there.
     on_problem(words): a port can't be listened to.
     """
 
@@ -31,7 +31,7 @@ class Boards:
         cluster: Cluster,
         names: Iterable[str],
         on_state: Callable[[int, dict[str, Any]], None],
-        on_line: Callable[[int, str], None],
+        on_line: Callable[[int, Item], None],
         on_problem: Callable[[str], None],
     ) -> None:
         self._cluster = cluster
@@ -100,7 +100,5 @@ class Boards:
             self._on_state(node, {name: facts[name] for name in ("role", "term", "leader")})
             if link := text.link(facts):
                 self._on_state(node, {"link": link})
-        elif item.kind == "event" and item.what not in UNTOLD:
-            self._on_line(node, event_words.sentence(item.what, facts))
-        elif item.kind != "event" and "noise" not in facts:
-            self._on_line(node, item.text.rsplit("\n", 1)[-1])  # of a traceback, what it was
+        if item.what not in UNTOLD and "noise" not in facts:
+            self._on_line(node, item)

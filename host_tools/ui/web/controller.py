@@ -11,15 +11,17 @@ from host_tools.client.overview import leader_of
 from host_tools.client.status import Members, Status, parsed
 from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.device import event_words
-from host_tools.device.log_parser import parse
+from host_tools.device.log_parser import Event, Item, item_of, parse
+from host_tools.device.story import EVENTS
 from host_tools.local.twin import Twin
 from host_tools.ops.internal_keys import readable
 from host_tools.text import link as link_of
+from host_tools.ui.web.aimed import AimedClient
 from host_tools.ui.web.boards import Boards
 from host_tools.ui.web.circuits import Circuits
+from host_tools.ui.web.feed import Feed
 from host_tools.ui.web.history import History, Record, text_of
 from host_tools.ui.web.nodes import Nodes
-from host_tools.ui.web.scenes import LEAST_VOTERS, SCENES, Scene
 
 PACES = (1, 2, 5, 10, 20, 50, 100)  # how many times as slow as they really are
 CLIENT_S = 60.0  # of a command: the cluster's time may be slow
@@ -28,7 +30,9 @@ ASK_S = 0.25  # between two questions to nodes that don't tell what they do by t
 ANSWER_S = 0.5  # the longest wait for all answers
 TOLD = ("role", "term", "leader", "commit", "last")  # of a node's status
 AT_ONCE = 3  # so many of them are told by a board that is plugged in, as soon as they change
+ALARMS = "crash", "alarm", "damage", "wiped", "restored"  # other events with a line
 NO_ROLE = {"role": "", "leader": 0}
+READABLE_PACE = 5  # from which each commit gets a line
 MOST_MS = 1000  # of delay
 FOUNDING_S = 30  # the longest that a twin's clients wait for its nodes
 PROBE = b"raftctl-view"  # a key that tells whether they are ready
@@ -76,7 +80,9 @@ class Stage:
         )
         self._circuits = twin and Circuits(twin, self._is_on, self.tell)
         self.nodes.options = {id: twin.options(id) for id in cluster.everyone} if twin else {}
-        self._boards = Boards(cluster, ports, self._take_state, self._take_words, self.say)
+        self._boards = Boards(cluster, ports, self._take_state, self._take_item, self.say)
+        self._feed = Feed(len(cluster.founders), lambda *line: self.tell(["p", *line]))
+        self._aimed = AimedClient(cluster.path, CLIENT_S)
         self.client = AsyncClient(cluster.path, CLIENT_S)
         self._asking = AsyncClient(cluster.path, ANSWER_S)
         self._on_text = on_text
@@ -89,12 +95,12 @@ class Stage:
         self._values: dict[str, Record] = {}
         self._heard: dict[int, float] = {}  # who was asked, when it has answered last
         self._tasks: list[asyncio.Task[None]] = []
-        self._playing: asyncio.Future[None] | None = None
 
     async def __aenter__(self) -> "Stage":
         await self.nodes.__aenter__()
         await self.client.__aenter__()
         await self._asking.__aenter__()
+        await self._aimed.__aenter__()
         for node in self.cluster.nodes:
             self.nodes.order(node, **self._world, all=not self.is_own)
         self._tell_world()
@@ -104,6 +110,8 @@ class Stage:
         self._boards.__enter__()
         for task in (self._look(), self._watch(), self._boards.listen()):
             self._tasks.append(asyncio.create_task(task))
+        if self.is_own:
+            self._tasks.append(asyncio.create_task(self._aimed.open_session()))
         if self._circuits:
             self._tasks.append(asyncio.create_task(self._circuits.run()))
             self._tasks.append(asyncio.create_task(self._start_clients()))
@@ -124,10 +132,11 @@ class Stage:
                 self.nodes.start(client)
 
     async def __aexit__(self, *exc_info: object) -> None:
-        for task in (*self._tasks, *([self._playing] if self._playing else [])):
+        for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
         self._boards.__exit__()
+        await self._aimed.__aexit__()
         await self._asking.__aexit__()
         await self.client.__aexit__()
         await self.nodes.__aexit__()
@@ -168,16 +177,28 @@ class Stage:
             if record[0] == "s":
                 self.facts.setdefault(record[2], {}).update(record[3])
         self._take_text(text)
+        for record in records:
+            self._feed.take(record)
 
     def _take_line(self, node: int, line: str) -> None:
-        if self._circuits:
-            return self._circuits.take_line(node, line)
         event = parse(line)
-        if event is None or event.what in ("crash", "alarm", "damage", "wiped", "restored"):
-            self.tell(["p", node, event_words.sentence(event.what, event.facts) if event else line])
+        if event and event.what in EVENTS:
+            self._feed.hear([item_of(event, time.time())])
+        if self._circuits:
+            self._circuits.take_line(node, line)
+        elif event is None or event.what in ALARMS:
+            self._print(node, event_words.sentence(event.what, event.facts) if event else line)
 
-    def _take_words(self, node: int, words: str) -> None:
-        self.tell(["p", node, words])
+    def _take_item(self, node: int, item: Item) -> None:
+        if item.what in EVENTS:
+            self._feed.hear([item])
+        elif item.what:
+            self._print(node, event_words.sentence(item.what, item.facts))
+        else:
+            self._print(node, item.text.rsplit("\n", 1)[-1])  # of a traceback, what it was
+
+    def _print(self, node: int, words: str) -> None:
+        self.tell(["p", node, f"Node {node}: {words}", "print"])
 
     async def _look(self) -> None:
         """What nodes don't tell by themselves: their lives, and the state of those elsewhere."""
@@ -197,9 +218,10 @@ class Stage:
                     self._circuits.poll(node)
                     self.nodes.start(node, is_bitten=True)
                 else:
-                    self.tell(["p", node, "its process has ended by itself"])
+                    self._print(node, "its process has ended by itself")
             self._tell_lives(heard | self._boards.heard)
             self._advise()
+            self._feed.hear()
             if self.history.is_part_over():
                 self._begin_part()
             await asyncio.sleep(ASK_S)
@@ -223,6 +245,10 @@ class Stage:
             state["link"] = link
         state["voters"] = members.voters
         state["others"] = members.non_voters
+        known = self.facts.get(node, {})
+        if state.get("role") == "leader" != known.get("role"):  # Its events can't be heard.
+            elected = Event(node, 0, "leader", {"term": str(status.term)})
+            self._feed.hear([item_of(elected, time.time())], hold_s=0)
         self._take_state(node, state)
 
     def _take_state(self, node: int, state: dict[str, Any]) -> None:
@@ -232,6 +258,7 @@ class Stage:
         if changed:
             known.update(changed)
             self.tell(["s", node, changed])
+            self._feed.take(["s", 0, node, changed])
         if known.get("role") == "leader" and changed.keys() & {"role", "term"}:
             self._depose(known["term"])
 
@@ -268,9 +295,8 @@ class Stage:
         return ["n", node, life, why, self._reported.get(node, 0) if is_silent else None]
 
     def _tell_world(self) -> None:
-        scenes = [[name, *SCENES[name][:2]] for name in self._scenes()]
-        told = {"cuts": sorted(self._cuts), "own": self.is_own, "scenes": scenes}
-        told["advice"] = self.shown_advice
+        self._feed.names_commits = self._world["slow"] >= READABLE_PACE
+        told = {"cuts": sorted(self._cuts), "own": self.is_own, "advice": self.shown_advice}
         self.tell(["w", {**self._world, **told, **({"apps": True} if self._circuits else {})}])
 
     def _begin_part(self) -> None:
@@ -312,26 +338,6 @@ class Stage:
         self.tell(record)
 
     # What can be done. Each raises Impossible or ClusterError.
-
-    async def scene(self, name: str) -> None:
-        """Play one (scenes.py); the one before it ends."""
-        if name not in self._scenes():
-            raise Impossible(f"there is no scene {name}, or not with these nodes")
-        if self._playing:
-            self._playing.cancel()
-        _, look, play = SCENES[name]
-        self.say(look, True)
-        self._playing = asyncio.ensure_future(Scene(self).play(play))
-        try:
-            await self._playing
-        except TimeoutError:
-            raise Impossible("the scene didn't come to its end: was something else done?") from None
-        except asyncio.CancelledError:
-            return  # another one plays, or the view ends
-
-    def _scenes(self) -> list[str]:
-        is_enough = self.is_own and len(self.cluster.founders) >= LEAST_VOTERS
-        return list(SCENES) if is_enough and not self._circuits else []
 
     def kill(self, node: int) -> None:
         self._started(node)
@@ -430,6 +436,11 @@ class Stage:
         self.say(f"A client asks to write {key} = {value}.")
         await self.client.put(key, value.encode())
 
+    async def aim(self, node: int, key: str, value: str) -> None:
+        self._started(node)
+        self.say(f"A client asks node {node} alone, and only once, to write {key} = {value}.")
+        await self._aimed.put_on(node, key, value)
+
     async def transfer(self, node: int) -> None:
         self._known(node)
         self.say(f"You asked the leader to hand over to node {node}.")
@@ -447,9 +458,9 @@ class Stage:
         self.say(f"You remove node {node} from the cluster.")
         await self.client.remove_member(node)
 
-    def say(self, text: str, is_scene: bool = False) -> None:
+    def say(self, text: str) -> None:
         """In the line of events."""
-        self.tell(["a", text, is_scene])
+        self.tell(["a", text, False])
 
     def _known(self, node: int) -> None:
         if node not in self.cluster.nodes:

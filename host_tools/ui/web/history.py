@@ -59,6 +59,11 @@ class History:
         return [base64.b64encode(part).decode() for part in parts]
 
 
+def packed(records: list[Record]) -> str:
+    """As a part of `History.packed`."""
+    return base64.b64encode(_packed(_json(records))).decode()
+
+
 def _packed(text: str) -> bytes:
     """The records by their kinds, and before them the letters of these in the order that they had.
 

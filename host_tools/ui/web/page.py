@@ -3,12 +3,16 @@
 import base64
 import html
 import json
+from collections.abc import Sequence
 from pathlib import Path
 
 PARTS = Path(__file__).resolve().parent / "page"
+Scenes = Sequence[tuple[str, str]]  # the title of each, and its address
 
 
-def made(title: str, run: list[str] | None = None, has_owner: bool = False) -> str:
+def made(
+    title: str, run: list[str] | None = None, has_owner: bool = False, scenes: Scenes = ()
+) -> str:
     """The page. run: what it shows (`History.packed`); None: what its server tells.
 
     has_owner: it links to the owner's page.
@@ -24,6 +28,7 @@ def made(title: str, run: list[str] | None = None, has_owner: bool = False) -> s
     filled = {
         "TITLE": html.escape(title),
         "OWNER": '<a id="owner" href="./">Jobs and settings</a>' * has_owner,
+        "SCENES": "".join(f'<a href="{place}">{html.escape(name)}</a>' for name, place in scenes),
         "STYLE": (PARTS / "page.css").read_text(encoding="utf-8"),
         "MODULES": json.dumps({"imports": modules}),
         "RUN": json.dumps(run),

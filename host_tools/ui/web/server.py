@@ -17,16 +17,19 @@ from websockets.http11 import Request, Response
 from host_tools import page as owners_page
 from host_tools.aio import ClusterError
 from host_tools.config.cluster import LOOPBACK
+from host_tools.scenarios import scenes
 from host_tools.ui.web import page
 from host_tools.ui.web.controller import Impossible, Stage
 from host_tools.ui.web.owner import Owner
+from host_tools.ui.web.scenario_report import as_page
 
 FLUSH_S = 0.05  # between two messages to the pages
 MOST_ORDER = 4096  # bytes of what a page sends
 DEEDS = (
     "kill", "start", "pause", "resume", "timeout", "cut", "sever", "world", "put", "transfer",
-    "add", "remove", "scene", "plug", "input",
+    "add", "remove", "aim", "plug", "input",
 )  # fmt: skip
+SCENE_LINKS = [(title, f"scene-{scene.__name__}") for title, scene in scenes.SCENES.items()]
 NO_PAGE = b"There is nothing here: use the whole address that `raftctl view` has printed.\n"
 
 
@@ -94,13 +97,17 @@ class Pages:
             if request.headers.get("Origin") in origins:
                 return None
             return _response(HTTPStatus.FORBIDDEN, "text/plain", NO_PAGE)
-        if place == "run.html":
-            kept = page.made(self.stage.cluster.name, self.stage.history.packed())
-            return _response(HTTPStatus.OK, "text/html", kept.encode(), "run.html")
+        for title, scene_place in SCENE_LINKS:
+            if place == scene_place:
+                records = scenes.play(scenes.SCENES[title]).recording.records()
+                shown = as_page(
+                    title, records, [("Back to the live cluster", "raft"), *SCENE_LINKS]
+                )
+                return _response(HTTPStatus.OK, "text/html", shown.encode())
         if place == "" and self._owner:
             return _response(HTTPStatus.OK, "text/html", owners_page.for_view().encode())
         if place in ("", "raft"):
-            shown = page.made(self.stage.cluster.name, has_owner=bool(self._owner))
+            shown = page.made(self.stage.cluster.name, None, bool(self._owner), SCENE_LINKS)
             return _response(HTTPStatus.OK, "text/html", shown.encode())
         return _response(HTTPStatus.NOT_FOUND, "text/plain", NO_PAGE)
 
@@ -161,7 +168,7 @@ async def _serve_owner(connection: ServerConnection, owner: Owner) -> None:
         await connection.send(json.dumps(rows))
 
 
-def _response(status: HTTPStatus, kind: str, body: bytes, file: str = "") -> Response:
+def _response(status: HTTPStatus, kind: str, body: bytes) -> Response:
     headers = Headers({
         "Content-Type": f"{kind}; charset=utf-8",
         "Content-Length": str(len(body)),
@@ -171,6 +178,4 @@ def _response(status: HTTPStatus, kind: str, body: bytes, file: str = "") -> Res
         "X-Frame-Options": "DENY",
         "Connection": "close",
     })  # fmt: skip
-    if file:
-        headers["Content-Disposition"] = f'attachment; filename="{file}"'
     return Response(status.value, status.phrase, headers, body)

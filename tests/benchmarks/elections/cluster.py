@@ -10,6 +10,7 @@ from copy import copy
 from functools import cache, partial
 from heapq import heappop, heappush
 
+from host_tools.scenarios.driver import drive
 from raft.consensus.state import LEADER
 from raft.members import founders
 from raft.storage.log import Log
@@ -18,9 +19,8 @@ from raft.wire.messages import Message
 from tests.benchmarks.elections.conditions import Conditions
 from tests.cluster.board import US
 from tests.cluster.simulator import ERASE_US
-from tests.firmware.consensus.group import entries
+from tests.firmware.consensus.nodes import entries
 from tests.support.dice import Dice
-from tests.support.driver import drive
 from tests.support.flash import RamFlash
 
 COUNT = 5

@@ -18,6 +18,7 @@ import itertools
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
+from host_tools.scenarios.driver import drive
 from raft.consensus.progress import Progress
 from raft.consensus.raft import Raft
 from raft.consensus.state import (
@@ -45,7 +46,6 @@ from raft.wire.messages import (
     Message,
 )
 from tests.cluster.model.disk import Disk, Entry
-from tests.support.driver import drive
 
 LOW_MS, HIGH_MS = ELECTION_MS
 REPLIES = (PRE_VOTE_REPLY, VOTE_REPLY, APPEND_REPLY, APPEND_REJECT)

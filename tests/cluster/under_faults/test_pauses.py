@@ -9,7 +9,7 @@ import pytest
 from raft import requests
 from raft.consensus.state import FOLLOWER, LEADER
 from raft.wire.messages import APPEND, APPEND_REPLY, OK, PRE_VOTE, READ
-from tests.firmware.consensus.group import GRANTED, LOW_MS, letter, message
+from tests.firmware.consensus.nodes import GRANTED, LOW_MS, letter, message
 from tests.support.target import TERM, FakeSocket, Target
 
 PAUSE_MS = 2 * LOW_MS

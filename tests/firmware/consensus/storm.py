@@ -4,8 +4,9 @@ and with `compacts` snapshots.
 Portable. One seed gives one sequence of events, on every interpreter.
 """
 
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.core import Busy
-from tests.firmware.consensus.group import Group
+from tests.firmware.consensus.nodes import group_of
 from tests.support.dice import Dice
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -19,15 +20,15 @@ MOST_SNAPSHOT_BYTES = 3000
 
 
 class Storm:
-    """`group` under random events drawn from `seed`. See `Group.check` for what must hold."""
+    """`group` under random events drawn from `seed`."""
 
     def __init__(self, seed: int, nodes: int, compacts: bool = False) -> None:
         self._dice = Dice(seed)
         self._compacts = compacts
-        self.group = Group(nodes, draw=self._dice.draw, ram_bytes=200)
+        self.group = group_of(nodes, draw=self._dice.draw, ram_bytes=200)
         self._commands = 0
 
-    def blow(self, steps: int, look: "Callable[[Group], None]") -> None:
+    def blow(self, steps: int, look: "Callable[[Scenario], None]") -> None:
         """So many events; `look(group)` is called after each."""
         for _ in range(steps):
             if self._compacts and self._dice.one_in(20):
@@ -70,7 +71,7 @@ class Storm:
             wire.pop(i)
         else:
             # Several at one time, now and then, as when they have waited in the socket.
-            self.group.deliver(i, works=not (self._compacts and dice.one_in(2)))
+            self.group.deliver_one(i, works=not (self._compacts and dice.one_in(2)))
 
     def _propose(self) -> None:
         leader = self.group.leader()

@@ -58,7 +58,7 @@ def test_a_node_joins_by_a_snapshot_and_regains_its_vote_after_a_loss(interprete
 
 def test_the_other_code_in_the_manual_is_from_the_second_example() -> None:
     source = (FIRMWARE / "examples" / "changing_cores.py").read_text(encoding="utf-8")
-    blocks = re.findall(r"```python\n(.*?)```", MANUAL, re.S)[1:]
+    blocks = re.findall(r"```python\n(.*?)```", MANUAL.partition("## The core by")[2], re.S)[1:]
 
     assert len(blocks) == 3
     assert all(block in source or textwrap.indent(block, "    ") in source for block in blocks)

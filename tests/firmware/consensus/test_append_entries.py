@@ -2,7 +2,7 @@
 
 from raft.consensus.state import FOLLOWER, NOBODY
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, COMMIT
-from tests.firmware.consensus.group import Member, entries
+from tests.firmware.consensus.nodes import Member, entries
 
 PORTABLE = True
 

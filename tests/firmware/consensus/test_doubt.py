@@ -3,6 +3,8 @@
 Its answers count for nothing until it is known to hold all that it can have acknowledged.
 """
 
+from host_tools.scenarios.entries import snapshot_of
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY
 from raft.storage.store import Store
 from raft.wire.messages import (
@@ -22,19 +24,17 @@ from raft.wire.messages import (
     VOTE_REPLY,
     Message,
 )
-from tests.firmware.consensus.group import (
+from tests.firmware.consensus.nodes import (
     GRANTED,
     HIGH_MS,
     SECTORS,
-    Group,
     Member,
     entries,
     far_behind,
+    group_of,
     letter,
-    message,
     pieces,
     settled_leader,
-    snapshot_of,
 )
 from tests.firmware.storage.model import read_snapshot
 from tests.support.dice import Dice
@@ -56,7 +56,7 @@ def doubter(doubt: int, *terms: int, term: int = 2, vote: int = NOBODY) -> Membe
     return node
 
 
-def damage(group: Group, node: int, doubt: int = ALL, terms: int = 0) -> Member:
+def damage(group: Scenario, node: int, doubt: int = ALL, terms: int = 0) -> Member:
     """A node starts again, and has lost all but its term; of that as many as `terms` too.
 
     What is under way goes on.
@@ -72,9 +72,9 @@ def durable_doubt(node: Member) -> int:
     return Store(node.flash.copy(), node.node).doubt
 
 
-def settled_group(count: int = 3) -> Group:
+def settled_group(count: int = 3) -> Scenario:
     """Node 1 leads, and all have entries 1 to 4 and know that they are committed."""
-    group = Group(count, draw=Dice(1).draw)
+    group = group_of(count, draw=Dice(1).draw)
     group.elect(1)
     for data in (b"a", b"b", b"c"):
         group.propose(1, data)
@@ -95,26 +95,26 @@ def next_round(node: Member) -> int:
     return node.tick(HEARTBEAT_MS)[0].ctx
 
 
-def kinds(group: Group, leader: int = 1) -> list[tuple[int, int, int]]:
+def kinds(group: Scenario, leader: int = 1) -> list[tuple[int, int, int]]:
     """Kind, sender and receiver of all that one heartbeat leads to."""
     group.tick(leader, HEARTBEAT_MS)
     seen = []
     while group.wire:
-        m = message(group.wire[0])
+        m = group.wire[0]
         seen.append((m.kind, m.src, m.dst))
-        group.deliver()
+        group.deliver_one()
     return seen
 
 
-def until_trust(group: Group) -> Message:
+def until_trust(group: Scenario) -> Message:
     """The TRUST that node 1 sends, before it arrives."""
     for _ in range(4):
         group.tick(1, HEARTBEAT_MS)
         while group.wire:
-            m = message(group.wire[0])
+            m = group.wire[0]
             if m.kind == TRUST:
                 return m
-            group.deliver()
+            group.deliver_one()
     raise AssertionError("nobody is trusted")
 
 
@@ -264,7 +264,7 @@ def test_a_node_in_doubt_takes_entries_and_applies_them() -> None:
     for _ in range(3):
         group.beat(1)
 
-    assert lost.applied == group.committed
+    assert lost.applied == group.properties.committed
     assert len(lost.applied) == 4
 
 
@@ -278,7 +278,7 @@ def test_a_node_in_doubt_takes_a_snapshot() -> None:
     assert (SNAPSHOT, 1, 3) in seen and (SNAPSHOT_REPLY, 3, 1) in seen
     assert (DOUBT_REPLY, 3, 1) in seen
     assert (APPEND_REPLY, 3, 1) not in seen[: seen.index((DOUBT_REPLY, 3, 1))]
-    assert lost.applied == group.committed
+    assert lost.applied == group.properties.committed
     assert read_snapshot(lost.store) == read_snapshot(group.members[1].store)
 
 
@@ -539,7 +539,7 @@ def test_a_node_that_is_trusted_has_voted_for_its_leader() -> None:
     assert reply.index == 0
 
 
-def lose_a_later_vote(group: Group, lost: Member) -> None:
+def lose_a_later_vote(group: Scenario, lost: Member) -> None:
     """A node that is trusted again elects node 2 without node 1, commits with it, and loses that.
 
     Then only node 1, the old leader, reaches it.
@@ -577,7 +577,7 @@ def test_a_node_that_is_damaged_again_is_not_vouched_for_by_answers_of_before() 
     group = settled_group()
     lost = damage(group, 3)
     until_trust(group)
-    group.deliver()
+    group.deliver_one()
     group.isolate(1)  # it never hears that it has arrived
     group.deliver_all()
     lose_a_later_vote(group, lost)
@@ -598,7 +598,7 @@ def test_a_node_that_is_damaged_twice_is_trusted_by_the_leader_that_knew_of_once
     group = settled_group()
     lost = damage(group, 3)
     until_trust(group)
-    group.deliver()
+    group.deliver_one()
     group.wire.clear()  # its leader never hears that it has arrived
 
     damage(group, 3)
@@ -694,7 +694,7 @@ def test_an_entry_outlives_the_damage_of_one_that_has_acknowledged_it() -> None:
 
 
 def test_a_vote_that_was_lost_is_not_given_a_second_time() -> None:
-    group = Group(3)
+    group = group_of(3)
     for member in group.up():
         member.core.pass_time(HIGH_MS)
     first = group.members[1]

@@ -2,7 +2,7 @@
 
 from raft.consensus.state import HEARTBEAT_MS
 from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND, TRANSFER
-from tests.firmware.consensus.group import settled_leader
+from tests.firmware.consensus.nodes import settled_leader
 
 PORTABLE = True
 

@@ -1,5 +1,6 @@
 """Reads by lease (dissertation 6.4.1), and reads at followers: nothing old is ever confirmed."""
 
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.reads import LEASE
 from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.members import LEARNER, record
@@ -14,13 +15,12 @@ from raft.wire.messages import (
     VOTE,
     Message,
 )
-from tests.firmware.consensus.group import (
+from tests.firmware.consensus.nodes import (
     GRANTED,
     HIGH_MS,
     LOW_MS,
-    Group,
     Member,
-    message,
+    group_of,
     settled_leader,
 )
 
@@ -181,7 +181,7 @@ def test_a_vote_in_a_term_that_has_come_by_another_way_waits_as_well() -> None:
 def test_a_leader_that_was_replaced_confirms_no_read_by_its_lease() -> None:
     """The very timing that a lease stands for, with clocks as far apart as they may be."""
     fast, slow = CLOCKS
-    group = Group.of(*[Member(n, THREE, lease=True) for n in THREE])
+    group = Scenario([Member(n, THREE, lease=True) for n in THREE])
     for member in group.up():
         member.core.pass_time(LOW_MS)
     old = group.elect(1)
@@ -292,17 +292,17 @@ def test_a_question_asked_again_does_not_begin_anew_at_the_leader() -> None:
 
 def test_a_leader_answers_a_followers_question_only_after_a_round() -> None:
     """etcd#741: it may have been replaced"""
-    group = Group(3)
+    group = group_of(3)
     old = group.elect(1)
     group.beat(1)
     group.cut = {(1, 2), (2, 1), (2, 3), (3, 2)}
     group.cut |= {(3, 1)}  # its answers to rounds are lost as well ...
     group.members[3].core.read("a")
     group.work(3)
-    ask = [d for d in group.wire if message(d).kind == READ_ASK]
+    ask = [d for d in group.wire if d.kind == READ_ASK]
     assert len(ask) == 1
 
-    old.core.step(message(ask[0]))  # ... but for the question
+    old.core.step(ask[0])  # ... but for the question
     group.wire.clear()
     for _ in range(3):
         group.beat(1)
@@ -311,7 +311,7 @@ def test_a_leader_answers_a_followers_question_only_after_a_round() -> None:
 
 
 def test_a_follower_reads_what_was_written_before_it_asked() -> None:
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.beat(1)
     index = group.propose(1, b"x")

@@ -26,7 +26,7 @@ from raft.wire.messages import (
     SNAPSHOT_REPLY,
     Message,
 )
-from tests.firmware.consensus.group import HIGH_MS, Group, Member, settled_leader
+from tests.firmware.consensus.nodes import HIGH_MS, Member, group_of, settled_leader
 from tests.support.asserts import raises
 
 PORTABLE = True
@@ -506,9 +506,8 @@ def test_a_node_without_founders_does_not_stand_nor_ask_anybody() -> None:
 
 
 def test_a_node_is_added_catches_up_and_votes() -> None:
-    group = Group(3)
-    group.members[4] = Member(4, ())
-    group._commits[4] = 0
+    group = group_of(3)
+    group.add(Member(4, ()))
     leader = group.elect(1)
     group.beat(1)
     leader.core.change(leader.core.members.with_member(record(4, STANDBY)))

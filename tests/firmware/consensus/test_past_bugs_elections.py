@@ -1,5 +1,6 @@
 """Bugs that other projects had: elections."""
 
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.state import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY, PRE_CANDIDATE
 from raft.wire.messages import (
     APPEND,
@@ -15,7 +16,7 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.group import GRANTED, HIGH_MS, Group, Member
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Member, group_of
 from tests.support.dice import Dice
 
 PORTABLE = True
@@ -80,7 +81,7 @@ def test_answers_to_an_earlier_pre_vote_that_are_counted_again() -> None:
 def test_a_pre_vote_that_never_raises_a_lagging_term() -> None:
     """canonical/raft#279"""
     for lagging in (3, 7, 8):
-        group = Group.of(*[Member(n, VOTERS, term=9 if n != 1 else lagging) for n in VOTERS])
+        group = Scenario([Member(n, VOTERS, term=9 if n != 1 else lagging) for n in VOTERS])
         group.down.add(3)
 
         group.elect(1)
@@ -102,10 +103,12 @@ def test_pre_vote_and_check_quorum_that_block_each_other() -> None:
     """etcd#8501: the one with the newer term can't win, and the others don't hear of it"""
     for seed in range(5):
         dice = Dice(seed)
-        group = Group.of(
-            Member(1, VOTERS, terms=(1, 1), term=1, draw=dice.draw),
-            Member(2, VOTERS, terms=(1, 1), term=1, draw=dice.draw),
-            Member(3, VOTERS, terms=(1,), term=9, draw=dice.draw),
+        group = Scenario(
+            [
+                Member(1, VOTERS, terms=(1, 1), term=1, draw=dice.draw),
+                Member(2, VOTERS, terms=(1, 1), term=1, draw=dice.draw),
+                Member(3, VOTERS, terms=(1,), term=9, draw=dice.draw),
+            ]
         )
         group.cut = {(1, 3), (3, 1), (2, 3), (3, 2)}
         group.run(SETTLED_MS)
@@ -125,10 +128,12 @@ def test_a_higher_term_on_a_node_that_may_not_vote_blocks_two_others() -> None:
     """etcd#8501, with only the node of the higher term and one other alive"""
     for terms, winner in (((1,), 1), ((1, 1, 1), 3)):
         dice = Dice(winner)
-        group = Group.of(
-            Member(1, VOTERS, terms=(1, 1), term=1, draw=dice.draw),
-            Member(2, VOTERS, terms=(1, 1), term=1, draw=dice.draw),
-            Member(3, VOTERS, terms=terms, term=9, draw=dice.draw),
+        group = Scenario(
+            [
+                Member(1, VOTERS, terms=(1, 1), term=1, draw=dice.draw),
+                Member(2, VOTERS, terms=(1, 1), term=1, draw=dice.draw),
+                Member(3, VOTERS, terms=terms, term=9, draw=dice.draw),
+            ]
         )
         group.crash(2)
 
@@ -141,7 +146,7 @@ def test_a_higher_term_on_a_node_that_may_not_vote_blocks_two_others() -> None:
 
 def test_a_pre_vote_of_an_ex_leader_that_is_always_refused() -> None:
     """hashicorp/raft#605: its followers still count it as the leader they have heard"""
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.beat(1)
     group.restart(1)

@@ -1,8 +1,9 @@
 """Bugs that other projects had: the log, and what counts as committed."""
 
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.state import LEADER
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, COMMAND, COMMIT, PRE_VOTE, VOTE
-from tests.firmware.consensus.group import GRANTED, HIGH_MS, Group, Member, entries
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Member, entries
 
 PORTABLE = True
 
@@ -25,12 +26,12 @@ def test_an_entry_of_an_earlier_term_that_is_committed_by_counting() -> None:
     assert node.core.commit == 3
 
 
-def figure_8_c() -> Group:
+def figure_8_c() -> Scenario:
     """S1 to S5 up to (b), and S1 the leader again; its messages wait on the wire.
 
     Its entries of term 2 are three, so long that they don't leave in one datagram.
     """
-    group = Group.of(*[Member(n, FIVE, terms=(1,), term=1) for n in FIVE])
+    group = Scenario([Member(n, FIVE, terms=(1,), term=1) for n in FIVE])
     group.win(1)
     group.isolate(1, 2)
     group.deliver_all()
@@ -57,7 +58,7 @@ def test_entries_that_a_majority_has_and_a_later_leader_overwrites() -> None:
     leader, third = group.members[1], group.members[3]
     group.cut = {(1, 4), (4, 1)}
     while third.log.last == 1:
-        group.deliver()
+        group.deliver_one()
     group.cut.add((1, 3))  # it gets the first datagram of entries, and no more
     group.deliver_all()
     assert third.terms() == [1, 2, 2]
@@ -74,7 +75,7 @@ def test_entries_that_a_majority_has_and_a_later_leader_overwrites() -> None:
 
     assert winner.terms() == [1, 3, winner.core.term]
     for member in group.up():
-        assert member.applied == winner.applied == group.committed
+        assert member.applied == winner.applied == group.properties.committed
         assert len(member.applied) == 3
 
 
@@ -100,7 +101,7 @@ def test_entries_that_are_committed_by_one_of_the_new_term_stay() -> None:
     group.elect(2)
     group.beat(2)
     group.beat(2)
-    assert fifth.applied == group.committed
+    assert fifth.applied == group.properties.committed
     assert [term for term, _, _ in fifth.applied[:5]] == [1, 2, 2, 2, leader.core.term]
 
 

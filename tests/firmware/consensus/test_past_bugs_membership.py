@@ -1,5 +1,7 @@
 """Bugs that other projects had, or this one: members that come and go."""
 
+from host_tools.scenarios.entries import snapshot_of
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.core import Busy
 from raft.consensus.membership import STEADY
 from raft.consensus.state import HEARTBEAT_MS, LEADER, NOBODY
@@ -20,18 +22,17 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.group import (
+from tests.firmware.consensus.nodes import (
     GRANTED,
     HIGH_MS,
-    Group,
     Member,
     entries,
     frame,
+    group_of,
     letter,
     message,
     pieces,
     settled_leader,
-    snapshot_of,
 )
 from tests.support.asserts import raises
 
@@ -41,15 +42,15 @@ THREE = (1, 2, 3)
 FOUR = (1, 2, 3, 4)
 
 
-def settled(count: int) -> Group:
+def settled(count: int) -> Scenario:
     """Node 1 leads so many, who all know what is committed."""
-    group = Group(count)
+    group = group_of(count)
     group.elect(1)
     group.beat(1)
     return group
 
 
-def change(group: Group, leader: int, data: bytes) -> int:
+def change(group: Scenario, leader: int, data: bytes) -> int:
     """Let a leader change the members, and all of it arrive."""
     index = group.members[leader].core.change(data)
     group.work(leader)
@@ -58,14 +59,13 @@ def change(group: Group, leader: int, data: bytes) -> int:
     return index
 
 
-def join(group: Group, node: int) -> Member:
+def join(group: Scenario, node: int) -> Member:
     """One more node, which waits to be added."""
-    group.members[node] = Member(node, ())
-    group._commits[node] = 0
+    group.add(Member(node, ()))
     return group.members[node]
 
 
-def with_fifth_voter_on(group: Group) -> None:
+def with_fifth_voter_on(group: Scenario) -> None:
     """Node 1 makes node 5 a voter, which only those two get to know."""
     join(group, 5)
     leader = group.members[1]
@@ -99,13 +99,13 @@ def test_a_single_server_change_before_an_entry_of_the_current_term_is_committed
     assert "under way" in str(error)
 
     # so it was not too much that the others elect node 1: nothing is lost
-    committed = list(group.committed)
+    committed = list(group.properties.committed)
     group.heal()
     group.isolate(2, 3)
     group.elect(1)
     for _ in range(3):
         group.beat(1)
-    assert group.committed[: len(committed)] == committed
+    assert group.properties.committed[: len(committed)] == committed
     assert group.members[1].core.commit == group.members[1].log.last
 
 
@@ -136,10 +136,10 @@ def test_a_removed_node_with_a_high_term_that_stands_is_told_that_it_is_out() ->
     group.heal()
 
     group.tick(3, HIGH_MS)
-    assert [message(d).kind for d in group.wire] == [PRE_VOTE, PRE_VOTE]
+    assert [d.kind for d in group.wire] == [PRE_VOTE, PRE_VOTE]
     for _ in range(2):
-        group.deliver()
-    assert [(message(d).kind, message(d).index) for d in group.wire] == [(OUT, index)] * 2
+        group.deliver_one()
+    assert [(d.kind, d.index) for d in group.wire] == [(OUT, index)] * 2
     group.deliver_all()
 
     assert removed.core.role_name() == "out"

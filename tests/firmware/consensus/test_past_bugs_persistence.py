@@ -14,7 +14,14 @@ from raft.wire.messages import (
     VOTE_REPLY,
     Message,
 )
-from tests.firmware.consensus.group import GRANTED, Group, Member, entries, letter, settled_leader
+from tests.firmware.consensus.nodes import (
+    GRANTED,
+    Member,
+    entries,
+    group_of,
+    letter,
+    settled_leader,
+)
 from tests.support.asserts import raises
 from tests.support.flash import PowerCut
 
@@ -71,7 +78,7 @@ def test_a_vote_or_a_term_that_is_answered_before_it_is_stored() -> None:
 
 def test_a_term_that_begins_again_after_a_restart_of_all() -> None:
     """PySyncObj#202"""
-    group = Group(3)
+    group = group_of(3)
     for node in (1, 2, 3):
         group.elect(node)
     terms = [member.core.term for member in group.up()]
@@ -86,7 +93,7 @@ def test_a_term_that_begins_again_after_a_restart_of_all() -> None:
 
 def test_a_commit_index_beyond_the_log_after_power_loss_that_blocks_the_start() -> None:
     """PySyncObj#197"""
-    group = Group(3)
+    group = group_of(3)
     leader = group.elect(1)
     for data in (b"a", b"b", b"c"):
         group.propose(1, data)
@@ -232,7 +239,7 @@ def test_a_program_that_fails_while_conflicting_entries_are_replaced() -> None:
 
 def test_a_follower_whose_flash_has_lost_what_it_acknowledged_is_never_healed() -> None:
     """Its match index never falls, so the leader would ask for more than it has for ever."""
-    group = Group(3)
+    group = group_of(3)
     leader = group.elect(1)
     blank = group.members[3].flash.copy()
     for data in (b"a", b"b", b"c"):
@@ -247,7 +254,7 @@ def test_a_follower_whose_flash_has_lost_what_it_acknowledged_is_never_healed() 
         group.beat(1)
 
     assert leader.core.role == LEADER
-    assert lost.applied == leader.applied == group.committed
+    assert lost.applied == leader.applied == group.properties.committed
     assert leader.core.peers[3].match == 4
 
 

@@ -3,7 +3,7 @@
 from raft.consensus.core import NotLeader
 from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, READ_REPLY
-from tests.firmware.consensus.group import HIGH_MS, Group, Member, settled_leader
+from tests.firmware.consensus.nodes import HIGH_MS, Member, group_of, settled_leader
 from tests.support.asserts import raises
 
 PORTABLE = True
@@ -14,7 +14,7 @@ FIVE = (1, 2, 3, 4, 5)
 
 def test_a_read_that_a_leader_answers_without_asking_the_others() -> None:
     """etcd#741"""
-    group = Group(3)
+    group = group_of(3)
     old = group.elect(1)
     group.beat(1)
     group.isolate(1)

@@ -1,5 +1,6 @@
 """Bugs that other projects had: snapshots."""
 
+from host_tools.scenarios.entries import snapshot_of
 from raft.consensus.progress import REPLICATE
 from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.fsm.sessions import OPEN, Sessions, command, entry
@@ -13,15 +14,14 @@ from raft.wire.messages import (
     SNAPSHOT,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.group import (
+from tests.firmware.consensus.nodes import (
     GRANTED,
-    Group,
     Member,
     entries,
     far_behind,
-    message,
+    group_of,
+    pass_term,
     pieces,
-    snapshot_of,
 )
 from tests.firmware.storage.model import read_snapshot
 from tests.support.asserts import raises
@@ -50,10 +50,12 @@ def test_a_conflicting_entry_that_is_kept_at_the_snapshots_index() -> None:
     """hashicorp/raft#704: each append behind it is refused, and the snapshot comes for ever"""
     for last_common, conflicting in ((0, LAST), (1, LAST + 5), (LAST - 1, 1), (LAST - 1, 3)):
         group = far_behind()
-        group.pass_term(3)
+        pass_term(group, 3)
         leader = group.win(1)
-        log = group.committed[:last_common] + entries(last_common + 1, *[2] * conflicting)
-        group.members[3] = Member(3, VOTERS)
+        log = group.properties.committed[:last_common] + entries(
+            last_common + 1, *[2] * conflicting
+        )
+        group.add(Member(3, VOTERS))
         group.members[3].store.append(True, 2, 3, 1, log)
         behind = group.restart(3)
 
@@ -61,12 +63,12 @@ def test_a_conflicting_entry_that_is_kept_at_the_snapshots_index() -> None:
         for _ in range(5):
             group.tick(1, HEARTBEAT_MS)
             while group.wire:
-                sent += group.wire[0][1] == SNAPSHOT
-                group.deliver()
+                sent += group.wire[0].kind == SNAPSHOT
+                group.deliver_one()
 
         assert sent == 1
         assert leader.core.peers[3].state == REPLICATE
-        assert behind.applied == leader.applied == group.committed
+        assert behind.applied == leader.applied == group.properties.committed
         for _ in range(2):
             assert behind.log.term(LAST) == 1
             assert (behind.log.last, behind.log.last_term) == (leader.log.last, 3)
@@ -87,7 +89,7 @@ def test_a_follower_far_behind_that_is_never_sent_a_snapshot() -> None:
             group.beat(1)
         group.beat(1)  # of a stream, this brings the last news
 
-        assert behind.applied == group.members[1].applied == group.committed
+        assert behind.applied == group.members[1].applied == group.properties.committed
         assert len(behind.applied) == LAST + 6
 
 
@@ -98,11 +100,11 @@ def test_a_follower_that_falls_behind_while_it_is_sent_a_snapshot() -> None:
     for i in range(4):
         group.tick(1, HEARTBEAT_MS)
         while group.wire:
-            m = message(group.wire[0])
+            m = group.wire[0]
             if m.kind == SNAPSHOT and m.offset + len(m.data) == m.size:
                 group.wire.pop(0)  # the last piece doesn't arrive in time
             else:
-                group.deliver()
+                group.deliver_one()
         group.propose(1, b"more %d" % i)
         group.deliver_all()
         leader.compact(3 * MAX_PIECE)
@@ -112,7 +114,7 @@ def test_a_follower_that_falls_behind_while_it_is_sent_a_snapshot() -> None:
     for _ in range(4):
         group.beat(1)
 
-    assert behind.applied == leader.applied == group.committed
+    assert behind.applied == leader.applied == group.properties.committed
 
 
 def test_a_doubled_append_from_the_start_that_appends_compacted_entries_again() -> None:
@@ -231,7 +233,7 @@ def test_a_read_of_what_has_gone_into_a_snapshot_is_answered() -> None:
 def test_a_snapshots_membership_that_overrides_the_real_one() -> None:
     """PySyncObj#133: the configuration that counts is the last one in the log"""
     # node 3 is removed after the snapshot was written, and node 2 has both
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.beat(1)
     leader = group.members[1]
@@ -254,7 +256,7 @@ def test_a_snapshots_membership_that_overrides_the_real_one() -> None:
 
 
 def test_a_snapshot_that_replaces_the_log_brings_its_membership() -> None:
-    old = Group(3)
+    old = group_of(3)
     old.elect(1)
     old.beat(1)
     old.members[1].compact(MAX_PIECE + 1)

@@ -15,12 +15,12 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.group import (
+from tests.firmware.consensus.nodes import (
     GRANTED,
     HIGH_MS,
-    Group,
     Member,
     entries,
+    group_of,
     letter,
     settled_leader,
 )
@@ -153,7 +153,7 @@ def test_proposals_are_refused_while_too_many_bytes_wait_for_commit() -> None:
 
 
 def test_a_new_leader_does_not_count_its_predecessors_bytes() -> None:
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     for _ in range(8):
         group.members[1].core.propose(COMMAND, bytes(1000))

@@ -1,5 +1,6 @@
 """Replication over datagrams: batches, flow control, losses, fast back-up, news of commits."""
 
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.notices import NEWS_MS, STREAM
 from raft.consensus.progress import MAX_IN_FLIGHT, PROBE, REPLICATE
 from raft.consensus.state import HEARTBEAT_MS
@@ -18,7 +19,12 @@ from raft.wire.messages import (
     ROOM,
     Message,
 )
-from tests.firmware.consensus.group import Group, Member, carried, frame, message, settled_leader
+from tests.firmware.consensus.nodes import (
+    Member,
+    frame,
+    group_of,
+    settled_leader,
+)
 from tests.support.dice import Dice
 
 PORTABLE = True
@@ -27,9 +33,9 @@ VOTERS = (1, 2, 3)
 LONG = bytes(1100)
 
 
-def settled_group(count: int = 3) -> Group:
+def settled_group(count: int = 3) -> Scenario:
     """Node 1 leads, all have all, and all know what is committed."""
-    group = Group(count)
+    group = group_of(count)
     group.elect(1)
     group.beat(1)
     return group
@@ -64,7 +70,7 @@ def test_the_news_of_a_commit_leaves_at_once_and_not_with_the_next_heartbeat() -
     group.deliver_all()  # no time goes by
 
     assert [m.core.commit for m in group.up()] == [2, 2, 2]
-    assert [m.applied for m in group.up()] == [group.committed] * 3
+    assert [m.applied for m in group.up()] == [group.properties.committed] * 3
 
 
 def test_the_news_of_a_commit_wants_no_answer_and_is_sent_once() -> None:
@@ -178,10 +184,10 @@ def test_each_command_crosses_the_wire_once_per_follower() -> None:
         group.propose(1, bytes(dice.draw(8, 300)))
         if i % 4 == 3:
             while group.wire:
-                datagram = group.wire[0]
-                if datagram[1] == APPEND:
-                    sent[datagram[3]] += data_entries(datagram)
-                group.deliver()
+                m = group.wire[0]
+                if m.kind == APPEND:
+                    sent[m.dst] += len([1 for _, _, data in m.entries if data])
+                group.deliver_one()
 
     assert group.members[1].core.commit == commands + 1
     assert [sent[n] for n in (2, 3, 4, 5)] == [commands] * 4
@@ -191,7 +197,7 @@ def test_a_quiet_leader_sends_one_datagram_per_follower_and_heartbeat() -> None:
     group = settled_group(5)
     group.tick(1, HEARTBEAT_MS)
 
-    assert [(d[1], d[3], len(d)) for d in group.wire] == [
+    assert [(m.kind, m.dst, len(frame(m))) for m in group.wire] == [
         (APPEND, peer, EMPTY_BYTES) for peer in (2, 3, 4, 5)
     ]
     group.deliver_all()
@@ -246,7 +252,7 @@ def test_one_answer_to_the_last_append_makes_room_for_all() -> None:
 
 def test_a_follower_without_room_costs_a_few_datagrams_and_no_commit() -> None:
     voters = (1, 2, 3)
-    group = Group.of(*[Member(n, voters, sectors=7 if n == 3 else 32) for n in voters])
+    group = Scenario([Member(n, voters, sectors=7 if n == 3 else 32) for n in voters])
     group.elect(1)
     group.beat(1)
     small = group.members[3]
@@ -255,7 +261,7 @@ def test_a_follower_without_room_costs_a_few_datagrams_and_no_commit() -> None:
         group.propose(1, LONG)
         sent = 0
         while group.wire:
-            group.deliver()
+            group.deliver_one()
             sent += 1
         assert sent <= 20, "they answer each other for ever"
         group.beat(1)
@@ -265,7 +271,7 @@ def test_a_follower_without_room_costs_a_few_datagrams_and_no_commit() -> None:
     assert small.core.leader == 1
     group.restart(3)
     group.beat(1)
-    assert small.applied == group.committed[: small.log.last]
+    assert small.applied == group.properties.committed[: small.log.last]
 
 
 # Losses
@@ -283,7 +289,7 @@ def test_whatever_is_lost_is_made_good_by_the_next_heartbeat() -> None:
             if number in lost:
                 group.wire.pop(0)
             else:
-                group.deliver()
+                group.deliver_one()
             number += 1
 
         group.beat(1)
@@ -303,7 +309,7 @@ def test_appends_that_arrive_in_any_order_end_in_the_same_log() -> None:
             i = dice.below(len(group.wire))
             if dice.one_in(5):
                 group.wire.append(group.wire[i])
-            group.deliver(i)
+            group.deliver_one(i)
 
         group.beat(1)
         group.beat(1)
@@ -355,17 +361,19 @@ def test_logs_that_differ_by_50_entries_agree_after_few_rejections() -> None:
         (ten + (12,) * 50, ten + stairs(2, 4, 6, 8, 10), 1),
         (ten + stairs(2, 4, 6, 8, 10), ten + (12,) * 50, 1),
     ):
-        group = Group.of(
-            Member(1, VOTERS, terms=leaders, term=20),
-            Member(2, VOTERS, terms=followers, term=20),
+        group = Scenario(
+            [
+                Member(1, VOTERS, terms=leaders, term=20),
+                Member(2, VOTERS, terms=followers, term=20),
+            ]
         )
         group.down.add(3)
         group.members[1].lead()
         group.tick(1, HEARTBEAT_MS)
         rejections = 0
         while group.wire:
-            rejections += group.wire[0][1] == APPEND_REJECT
-            group.deliver()
+            rejections += group.wire[0].kind == APPEND_REJECT
+            group.deliver_one()
 
         leader, follower = group.up()
         assert follower.terms() == leader.terms()
@@ -376,8 +384,3 @@ def test_logs_that_differ_by_50_entries_agree_after_few_rejections() -> None:
 def stairs(*terms: int) -> tuple[int, ...]:
     """Ten entries of each term."""
     return tuple([term for term in terms for _ in range(10)])
-
-
-def data_entries(datagram: bytes) -> int:
-    """How many entries with data an append carries."""
-    return len([1 for _, _, data in carried(message(datagram)) if data])

@@ -2,7 +2,7 @@
 
 from raft.consensus.state import NOBODY
 from raft.wire.messages import APPEND, PRE_VOTE, VOTE, VOTE_REPLY, Message
-from tests.firmware.consensus.group import HIGH_MS, Member
+from tests.firmware.consensus.nodes import HIGH_MS, Member
 
 PORTABLE = True
 

@@ -1,5 +1,6 @@
 """Figure 2, state and rules for servers: all servers, followers, candidates, leaders."""
 
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.state import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY, PRE_CANDIDATE
 from raft.wire.messages import (
     APPEND,
@@ -14,7 +15,14 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.group import GRANTED, HIGH_MS, LOW_MS, Group, Member, carried, entries
+from tests.firmware.consensus.nodes import (
+    GRANTED,
+    HIGH_MS,
+    LOW_MS,
+    Member,
+    carried,
+    entries,
+)
 
 PORTABLE = True
 
@@ -311,7 +319,7 @@ def test_leaders_step_back_until_the_logs_agree() -> None:
     for terms in ((), (1,), (1, 1, 2), (3,), (1, 3, 3), (1, 1, 1, 3), (1, 1, 2, 3, 3, 3)):
         behind = Member(2, VOTERS, terms=terms, term=4)
         node = Member(1, VOTERS, terms=(1, 1, 2, 4), term=4)
-        group = Group.of(node, behind)
+        group = Scenario([node, behind])
         group.down.add(3)
         node.lead()
 

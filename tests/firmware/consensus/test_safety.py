@@ -3,9 +3,10 @@
 Each by the scenario that it is about, and in a storm of random events.
 """
 
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.state import CANDIDATE, LEADER
 from raft.wire.messages import APPEND, COMMAND, PRE_VOTE_REPLY, VOTE
-from tests.firmware.consensus.group import GRANTED, Group, Member, entries
+from tests.firmware.consensus.nodes import GRANTED, Member, entries, group_of
 from tests.firmware.consensus.storm import Storm
 
 PORTABLE = True
@@ -39,7 +40,7 @@ def test_election_safety_in_a_storm() -> None:
     storm.blow(STEPS, lambda group: None)  # the group checks each new leader
 
     storm.calm(HEALED_MS)
-    assert len(storm.group.leaders) >= 3
+    assert len(storm.group.properties.leaders) >= 3
 
 
 def test_leader_append_only_a_leader_never_drops_or_changes_what_it_has() -> None:
@@ -61,7 +62,7 @@ def test_leader_append_only_in_a_storm() -> None:
     last: dict[int, int] = {}  # term -> its leader's last index so far
     terms: dict[int, list[int]] = {}  # term -> terms of the entries of its leader so far
 
-    def look(group: Group) -> None:
+    def look(group: Scenario) -> None:
         for member in group.up():
             if member.core.role == LEADER:
                 term = member.core.term
@@ -81,7 +82,7 @@ def test_log_matching_the_same_index_and_term_mean_the_same_log_up_to_there() ->
     storm = Storm(3, nodes=5)
     compared = [0, 0]
 
-    def look(group: Group) -> None:
+    def look(group: Scenario) -> None:
         compared[0] += 1
         if compared[0] % 120:
             return
@@ -108,7 +109,7 @@ def test_log_matching_an_append_that_does_not_fit_is_refused() -> None:
 
 
 def test_leader_completeness_a_node_without_a_committed_entry_is_not_elected() -> None:
-    group = Group(5)
+    group = group_of(5)
     group.elect(1)
     group.isolate(4, 5)
     group.propose(1, b"a")
@@ -127,7 +128,7 @@ def test_leader_completeness_a_node_without_a_committed_entry_is_not_elected() -
 
     group.beat(2)
     assert [m.core.commit for m in group.up()] == [3, 3, 3, 3]
-    assert group.committed[1] == (1, COMMAND, b"a")
+    assert group.properties.committed[1] == (1, COMMAND, b"a")
 
 
 def test_leader_completeness_in_a_storm() -> None:
@@ -135,10 +136,10 @@ def test_leader_completeness_in_a_storm() -> None:
 
     storm.blow(STEPS, lambda group: None)  # the group checks each new leader's log
 
-    leaders, committed = len(storm.group.leaders), len(storm.group.committed)
+    leaders, committed = len(storm.group.properties.leaders), len(storm.group.properties.committed)
     assert leaders >= 3 and committed >= 10
     storm.calm(HEALED_MS)
-    assert len(storm.group.committed) > committed
+    assert len(storm.group.properties.committed) > committed
 
 
 def test_state_machine_safety_all_apply_the_same_entry_at_an_index() -> None:

@@ -1,20 +1,21 @@
 """Snapshots on their way to followers (section 7): over datagrams, across restarts."""
 
+from host_tools.scenarios.entries import snapshot_of
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.progress import REPLICATE, WINDOW_BYTES
 from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.storage.sector import RECORD_BYTES
 from raft.wire.messages import APPEND, APPEND_REJECT, MAX_PIECE, SNAPSHOT, Message
-from tests.firmware.consensus.group import (
+from tests.firmware.consensus.nodes import (
     HIGH_MS,
-    Group,
     Member,
     carried,
+    entry,
     far_behind,
-    frame,
+    group_of,
     letter,
-    message,
     offsets,
-    snapshot_of,
+    pass_term,
 )
 from tests.firmware.consensus.storm import Storm
 from tests.firmware.storage.model import read_snapshot
@@ -38,7 +39,7 @@ def take_all(m: Message) -> bool:
 
 
 def beats(
-    group: Group, count: int, leader: int = 1, arrives: "Callable[[Message], bool]" = take_all
+    group: Scenario, count: int, leader: int = 1, arrives: "Callable[[Message], bool]" = take_all
 ) -> list[Message]:
     """So many heartbeats and all that follows upon them, but for what doesn't arrive.
 
@@ -48,16 +49,16 @@ def beats(
     for _ in range(count):
         group.tick(leader, HEARTBEAT_MS)
         while group.wire:
-            m = message(group.wire[0])
+            m = group.wire[0]
             sent.append(m)
             if arrives(m):
-                group.deliver()
+                group.deliver_one()
             else:
                 group.wire.pop(0)
     return sent
 
 
-def half_sent(size: int = 4 * MAX_PIECE) -> Group:
+def half_sent(size: int = 4 * MAX_PIECE) -> Scenario:
     """Node 3 holds the first two pieces of a snapshot, and nothing is under way."""
     group = far_behind(size)
     behind = group.restart(3)
@@ -84,7 +85,7 @@ def test_a_follower_that_is_too_far_behind_gets_the_snapshot_and_then_the_entrie
     assert all(i > last_piece for i, m in with_entries)
     assert [data for _, m in with_entries for _, _, data in carried(m)] == [b"x", b"y"]
     leader = group.members[1]
-    assert behind.applied == leader.applied == group.committed
+    assert behind.applied == leader.applied == group.properties.committed
     assert (behind.log.last, behind.core.commit) == (LAST + 2, LAST + 2)
     assert leader.core.peers[3].state == REPLICATE
     # all of it is in its flash
@@ -92,33 +93,33 @@ def test_a_follower_that_is_too_far_behind_gets_the_snapshot_and_then_the_entrie
     assert behind.core.commit == LAST
     assert (behind.log.last, behind.log.last_term) == (LAST + 2, 1)
     beats(group, 1)
-    assert behind.applied == group.committed
+    assert behind.applied == group.properties.committed
 
 
 def test_a_new_node_gets_all_it_lacks() -> None:
     group = far_behind()
-    group.members[3] = Member(3, VOTERS)
+    group.add(Member(3, VOTERS))
     new = group.restart(3)
 
     beats(group, 3)
 
-    assert new.applied == group.committed
+    assert new.applied == group.properties.committed
     assert len(new.applied) == LAST
 
 
 def test_a_snapshot_of_any_length_arrives() -> None:
     for size in (1, MAX_PIECE - 1, MAX_PIECE, MAX_PIECE + 1, WINDOW_BYTES, 5000, 20000):
-        group = far_behind(max(size, len(snapshot_of(far_behind().committed))))
+        group = far_behind(max(size, len(snapshot_of(far_behind().properties.committed))))
         behind = group.restart(3)
 
         beats(group, 3)
 
-        assert behind.applied == group.committed, size
+        assert behind.applied == group.properties.committed, size
         assert read_snapshot(behind.store) == read_snapshot(group.members[1].store)
 
 
 def test_entries_that_have_left_the_ram_but_not_the_flash_are_sent_from_there() -> None:
-    group = Group(3, ram_bytes=200)
+    group = group_of(3, ram_bytes=200)
     leader = group.elect(1)
     group.beat(1)
     group.crash(3)
@@ -133,7 +134,7 @@ def test_entries_that_have_left_the_ram_but_not_the_flash_are_sent_from_there() 
     sent = beats(group, 3)
 
     assert offsets(sent) == []
-    assert behind.applied == leader.applied == group.committed
+    assert behind.applied == leader.applied == group.properties.committed
     assert len(behind.applied) == 22
 
 
@@ -141,15 +142,15 @@ def test_a_follower_that_answers_entries_after_all_needs_no_snapshot() -> None:
     """It has them: the leader only didn't know."""
     group = half_sent()
     blank = Member(3, VOTERS)
-    blank.store.append(True, 1, 1, 1, group.committed)
-    group.members[3] = blank
+    blank.store.append(True, 1, 1, 1, group.properties.committed)
+    group.add(blank)
     group.restart(3)
 
     sent = beats(group, 2)
 
     assert offsets(sent) == []
     assert group.members[1].core.peers[3].state == REPLICATE
-    assert group.members[3].applied == group.committed
+    assert group.members[3].applied == group.properties.committed
 
 
 # Flow control
@@ -178,7 +179,7 @@ def test_heartbeats_are_answered_while_a_snapshot_comes() -> None:
     coming = group.members[3].log.coming
     assert coming and coming.next >= 10 * MAX_PIECE
     beats(group, 5)
-    assert group.members[3].applied == group.committed
+    assert group.members[3].applied == group.properties.committed
 
 
 # Losses
@@ -200,7 +201,7 @@ def test_whichever_datagram_is_lost_the_snapshot_arrives() -> None:
 
         beats(group, 6, arrives=arrives)
 
-        assert behind.applied == group.committed, lost
+        assert behind.applied == group.properties.committed, lost
     assert lost > 20
 
 
@@ -216,11 +217,11 @@ def test_pieces_that_are_lost_doubled_and_reordered_make_the_same_snapshot() -> 
                 if group.wire and dice.one_in(6):
                     group.wire.pop(dice.below(len(group.wire)))
                 elif group.wire:
-                    group.deliver(dice.below(len(group.wire)))
+                    group.deliver_one(dice.below(len(group.wire)))
         group.deliver_all()
         group.beat(1)
 
-        assert behind.applied == group.committed, seed
+        assert behind.applied == group.properties.committed, seed
         assert read_snapshot(behind.store) == read_snapshot(group.members[1].store)
 
 
@@ -239,7 +240,7 @@ def test_a_snapshot_of_which_only_the_end_is_missing_after_a_power_cut() -> None
 
     beats(group, 6)
 
-    assert behind.applied == group.committed
+    assert behind.applied == group.properties.committed
 
 
 def test_a_follower_goes_on_after_a_restart_from_what_its_flash_holds() -> None:
@@ -250,7 +251,7 @@ def test_a_follower_goes_on_after_a_restart_from_what_its_flash_holds() -> None:
     sent = beats(group, 3)
 
     assert offsets(sent) == [at * MAX_PIECE for at in (2, 3, 4, 5)]
-    assert behind.applied == group.committed
+    assert behind.applied == group.properties.committed
 
 
 def test_a_new_leader_with_the_same_snapshot_goes_on_with_it() -> None:
@@ -262,7 +263,7 @@ def test_a_new_leader_with_the_same_snapshot_goes_on_with_it() -> None:
     group.win(2)
     beats(group, 4, leader=2)
 
-    assert behind.applied == group.members[2].applied == group.committed
+    assert behind.applied == group.members[2].applied == group.properties.committed
     assert behind.flash.bytes - written < 5 * MAX_PIECE  # the first two weren't written again
 
 
@@ -286,7 +287,7 @@ def test_a_new_leader_with_another_snapshot_begins_with_it() -> None:
         assert offsets(sent)[:1] == [0]
         assert behind.store.snapshot.index == LAST + other
         assert read_snapshot(behind.store) == read_snapshot(group.members[2].store)
-        assert behind.applied == group.members[2].applied == group.committed
+        assert behind.applied == group.members[2].applied == group.properties.committed
 
 
 def test_a_newer_snapshot_takes_over() -> None:
@@ -307,12 +308,12 @@ def test_a_newer_snapshot_takes_over() -> None:
     # the old one's pieces arrive among those of the new one
     for _ in range(6):
         group.tick(1, HEARTBEAT_MS)
-        group.wire.extend([frame(m) for m in old])
+        group.wire.extend(old)
         group.deliver_all()
     beats(group, 3)
 
     assert read_snapshot(behind.store) == read_snapshot(leader.store)
-    assert behind.applied == leader.applied == group.committed
+    assert behind.applied == leader.applied == group.properties.committed
     assert behind.core.commit == LAST + 1
 
 
@@ -338,8 +339,15 @@ def test_a_follower_whose_log_ends_before_the_leaders_begins_is_not_asked_for_mo
     """One rejection says so, and not one for each entry that it lacks."""
     for terms in ((), (1,), (1,) * 5, (1, 2, 2, 2)):
         group = far_behind()
-        group.members[3] = Member(3, VOTERS, terms=terms, term=2)
-        group.pass_term(3)
+        behind = Member(3, VOTERS, term=2)
+        past = [
+            group.properties.committed[i] if t == 1 else entry(i + 1, t)
+            for i, t in enumerate(terms)
+        ]
+        behind.store.append(True, 2, 0, 1, past)
+        behind.start()
+        group.add(behind)
+        pass_term(group, 3)
         leader = group.win(2)
         group.restart(3)
 
@@ -347,7 +355,7 @@ def test_a_follower_whose_log_ends_before_the_leaders_begins_is_not_asked_for_mo
 
         assert len([m for m in sent if m.kind == APPEND_REJECT]) <= 3, terms
         assert offsets(sent) == [0]
-        assert group.members[3].applied == leader.applied == group.committed
+        assert group.members[3].applied == leader.applied == group.properties.committed
 
 
 # All of it at one time
@@ -357,10 +365,10 @@ class Sent:
     """The pieces of snapshots that were seen on a group's wire."""
 
     def __init__(self) -> None:
-        self.pieces: set[bytes] = set()
+        self.pieces = set()
 
-    def look(self, group: Group) -> None:
-        self.pieces.update([datagram for datagram in group.wire if datagram[1] == SNAPSHOT])
+    def look(self, group: Scenario) -> None:
+        self.pieces.update([(m.dst, m.index, m.offset) for m in group.wire if m.kind == SNAPSHOT])
 
 
 def test_state_machine_safety_in_a_storm_with_snapshots() -> None:

@@ -14,7 +14,7 @@ from raft.wire.messages import (
     SNAPSHOT_REPLY,
     Message,
 )
-from tests.firmware.consensus.group import Member, frame, letter, offsets, settled_leader
+from tests.firmware.consensus.nodes import Member, frame, letter, offsets, settled_leader
 
 PORTABLE = True
 

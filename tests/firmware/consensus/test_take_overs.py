@@ -1,5 +1,6 @@
 """What a new leader does that knows less, or more, than its followers: each of the take-overs."""
 
+from host_tools.scenarios.scenario import Scenario
 from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.fsm.sessions import OPEN, Sessions, command, entry
 from raft.members import founders
@@ -12,7 +13,7 @@ from raft.wire.messages import (
     RESCUE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.group import GRANTED, HIGH_MS, Group, Member, entries
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Member, entries, group_of
 
 PORTABLE = True
 
@@ -44,16 +45,16 @@ def tally(member: Member) -> dict[bytes, int]:
     return machine.counts
 
 
-def five_with_a_session() -> tuple[Group, int]:
+def five_with_a_session() -> tuple[Scenario, int]:
     """Node 1 leads, and a client has opened a session."""
-    group = Group(5)
+    group = group_of(5)
     group.elect(1)
     session = group.propose(1, entry(0, OPEN))
     group.deliver_all()
     return group, session
 
 
-def depose(group: Group, successor: int, *reached: int) -> None:
+def depose(group: Scenario, successor: int, *reached: int) -> None:
     """Node 1 and those of its side are cut off from the successor, who is elected."""
     group.isolate(1, *reached)
     group.elect(successor)
@@ -157,8 +158,8 @@ def test_what_is_rescued_from_several_followers_is_proposed_once() -> None:
     group.tick(3, HEARTBEAT_MS)
     carried = 0
     while group.wire:
-        carried += group.wire[0][1] == RESCUE
-        group.deliver()
+        carried += group.wire[0].kind == RESCUE
+        group.deliver_one()
 
     assert carried == 2
     leader = group.members[3]
@@ -177,9 +178,9 @@ def test_a_rescue_that_comes_doubled_and_late_is_not_applied_twice() -> None:
     late = []
     group.tick(3, HEARTBEAT_MS)
     while group.wire:
-        if group.wire[0][1] == RESCUE:
+        if group.wire[0].kind == RESCUE:
             late.append(group.wire[0])
-        group.deliver()
+        group.deliver_one()
     group.beat(3)
     assert tally(group.members[3]) == {b"a": 1}
 
@@ -220,8 +221,8 @@ def test_what_has_no_session_is_not_rescued() -> None:
     group.heal()
     group.tick(3, HEARTBEAT_MS)
     while group.wire:
-        assert group.wire[0][1] != RESCUE
-        group.deliver()
+        assert group.wire[0].kind != RESCUE
+        group.deliver_one()
 
     assert group.members[1].terms() == group.members[3].terms() == [1, 1, 2]
 
@@ -252,7 +253,7 @@ def test_what_is_handed_to_a_node_that_does_not_lead_is_let_go() -> None:
 
 
 def test_more_uncommitted_entries_are_sent_and_commit_with_one_of_the_new_term() -> None:
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.isolate(3)
     for data in (b"a", b"b"):
@@ -275,7 +276,7 @@ def test_more_uncommitted_entries_are_sent_and_commit_with_one_of_the_new_term()
 
 
 def test_more_committed_entries_are_sent_and_the_followers_apply_them() -> None:
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.beat(1)
     group.isolate(3)
@@ -299,7 +300,7 @@ def test_more_committed_entries_are_sent_and_the_followers_apply_them() -> None:
 
 
 def test_an_old_leader_that_comes_back_is_led_by_the_new_one() -> None:
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.isolate(1)
     group.propose(1, b"lost")
@@ -315,7 +316,7 @@ def test_an_old_leader_that_comes_back_is_led_by_the_new_one() -> None:
     group.beat(2)
 
     assert group.members[1].applied == group.members[2].applied
-    assert b"lost" not in [data for _, _, data in group.committed]
+    assert b"lost" not in [data for _, _, data in group.properties.committed]
 
 
 def test_a_rescued_command_has_the_time_of_the_leader_that_rescues_it() -> None:

@@ -5,13 +5,12 @@ from raft.consensus.membership import STEADY
 from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.members import LEARNER, VOTER, Members, record
 from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND, TRANSFER, VOTE, VOTE_REPLY, Message
-from tests.firmware.consensus.group import (
+from tests.firmware.consensus.nodes import (
     GRANTED,
     HIGH_MS,
-    Group,
     Member,
     entry,
-    message,
+    group_of,
     settled_leader,
 )
 from tests.support.asserts import raises
@@ -46,7 +45,7 @@ def preferring(priorities: dict[int, int]) -> Member:
 
 
 def test_leadership_is_handed_over_within_a_round_of_messages() -> None:
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.beat(1)
 
@@ -106,12 +105,12 @@ def test_a_successor_that_is_not_elected_in_time_is_given_up() -> None:
 
 def test_a_late_copy_of_the_word_to_stand_harms_nobody() -> None:
     # given a group in which it has done its work, with one datagram doubled
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.beat(1)
     group.members[1].core.transfer(2)
     group.work(1)
-    copies = [d for d in group.wire if message(d).kind == TRANSFER]
+    copies = [d for d in group.wire if d.kind == TRANSFER]
     group.deliver_all()
     assert group.members[2].core.role == LEADER
     group.beat(2)
@@ -178,7 +177,7 @@ def test_a_single_node_has_nobody_to_hand_over_to() -> None:
 
 
 def test_reads_that_wait_are_asked_for_again_by_the_next_leader() -> None:
-    group = Group(3)
+    group = group_of(3)
     old = group.elect(1)
     group.beat(1)
     old.core.read("a")

@@ -16,7 +16,13 @@ from raft.server.admin import (
     execute,
 )
 from raft.wire.messages import APPEND_REPLY, COMMAND
-from tests.firmware.consensus.group import HIGH_MS, LOW_MS, Group, Member, settled_leader
+from tests.firmware.consensus.nodes import (
+    HIGH_MS,
+    LOW_MS,
+    Member,
+    group_of,
+    settled_leader,
+)
 from tests.support.asserts import raises
 
 PORTABLE = True
@@ -172,7 +178,7 @@ def test_what_is_no_order_is_none() -> None:
 
 
 def test_a_transfer_goes_to_whom_it_names() -> None:
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.beat(1)
 
@@ -186,7 +192,7 @@ def test_a_transfer_goes_to_whom_it_names() -> None:
 
 
 def test_two_survivors_of_five_go_on() -> None:
-    group = Group(5)
+    group = group_of(5)
     group.elect(1)
     group.propose(1, b"a")
     group.deliver_all()
@@ -215,7 +221,7 @@ def test_two_survivors_of_five_go_on() -> None:
 
 
 def test_a_leader_that_is_removed_leads_that_to_its_end_and_is_out() -> None:
-    group = Group(3)
+    group = group_of(3)
     group.elect(1)
     group.beat(1)
     leader = group.members[1]

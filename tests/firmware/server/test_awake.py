@@ -8,7 +8,7 @@ import pytest
 import raft.node
 from raft.runtime import pacing, wiring
 from raft.wire import messages
-from tests.firmware.consensus.group import letter
+from tests.firmware.consensus.nodes import letter
 from tests.support.keys import SECRET
 from tests.support.sealing import codec_to
 from tests.support.solo import Chip, Solo, offline, put

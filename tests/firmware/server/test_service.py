@@ -23,7 +23,7 @@ from raft.wire.messages import (
     VOTE_REPLY,
     WRITE,
 )
-from tests.firmware.consensus.group import CLUSTER, letter
+from tests.firmware.consensus.nodes import CLUSTER, letter
 from tests.support.asserts import raises
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET

@@ -5,7 +5,7 @@ from raft.consensus.state import HEARTBEAT_MS
 from raft.fsm.sessions import OPEN, command, entry, restamped
 from raft.wire import messages
 from raft.wire.messages import APPEND, COMMAND, RESCUE
-from tests.firmware.consensus.group import Member, entries, settled_leader
+from tests.firmware.consensus.nodes import Member, entries, settled_leader
 from tests.support.failing_node import Told, close, failure_of_serving, node_that_leads, raising
 
 PORTABLE = True

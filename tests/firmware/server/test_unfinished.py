@@ -13,7 +13,7 @@ from raft.report import page_reply, status
 from raft.server import service
 from raft.values import listing
 from raft.wire.messages import ADMIN, APPEND, COMMAND, LOCAL, MEMBERS, OK, READ, STATUS
-from tests.firmware.consensus.group import letter
+from tests.firmware.consensus.nodes import letter
 from tests.support.target import TERM, Target
 
 HALF_A_HEARTBEAT_MS = HEARTBEAT_MS // 2

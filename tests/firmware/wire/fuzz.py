@@ -51,7 +51,7 @@ from raft.wire.messages import (
 )
 from raft.wire.seal import Key, Session, keys_of
 from raft.wire.udp import AUTO, resolve
-from tests.firmware.consensus.group import GRANTED, HIGH_MS, letter
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, letter
 from tests.support import sealing
 from tests.support.dice import Dice
 from tests.support.flash import RamFlash

@@ -2,7 +2,7 @@
 
 from raft.consensus.state import FOLLOWER
 from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND
-from tests.firmware.consensus.group import letter, message
+from tests.firmware.consensus.nodes import letter, message
 from tests.support.target import TERM, Target
 
 

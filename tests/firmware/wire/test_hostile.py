@@ -42,7 +42,7 @@ from raft.wire.messages import (
 )
 from raft.wire.seal import REQUEST, SEAL_BYTES, TAG_BYTES
 from raft.wire.udp import Endpoint
-from tests.firmware.consensus.group import letter, message
+from tests.firmware.consensus.nodes import letter, message
 from tests.support import sealing
 from tests.support.target import CLUSTER, TERM, Target
 

@@ -29,7 +29,7 @@ from raft.wire.messages import (
     WATCH,
     WRITE,
 )
-from tests.firmware.consensus.group import letter
+from tests.firmware.consensus.nodes import letter
 from tests.support.target import Target
 
 LIVES = 20  # of a node in each role

@@ -12,7 +12,7 @@ from raft.wire.messages import (
     heads_of,
 )
 from raft.wire.udp import MAX_SEARCHES, Endpoint
-from tests.firmware.consensus.group import letter
+from tests.firmware.consensus.nodes import letter
 from tests.support import sealing
 from tests.support.dice import Dice
 

@@ -22,7 +22,7 @@ from raft.wire.messages import (
     READ_REPLY,
 )
 from raft.wire.messages import LEADER as LEADER_ONLY
-from tests.firmware.consensus.group import letter, message
+from tests.firmware.consensus.nodes import letter, message
 from tests.support.target import TERM, Target
 
 QUERY = requests.get_query(b"key")

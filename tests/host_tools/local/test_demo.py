@@ -85,7 +85,7 @@ def test_without_a_terminal_it_tells_the_whole_story_in_sixty_lines(tmp_path: Pa
     assert len(kills) == 3
     for part in kills:
         killed = r"killed node (?P<old>\d), the leader(?s:.*)"
-        election = r"n(?P<new>\d)  it stands .*\n.* vote for node (?P=new), .* [345] of 5 votes\n"
+        election = r"n(?P<new>\d)  it stands .*\n.* votes for node (?P=new), .* [345] of 5 votes\n"
         end = r".*n(?P=new)  it leads(?s:.*)node (?P=old) has caught up, from entry \d+ to \d+"
         assert re.search(killed + election + end, part), part
     assert re.search("leaves 2 of 5(?s:.*)can't write(?s:.*)it leads(?s:.*)writes again", minority)

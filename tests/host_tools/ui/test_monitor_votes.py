@@ -6,7 +6,7 @@ import pytest
 from rich.console import Console
 
 from host_tools.device.log_parser import LogParser
-from host_tools.ui.monitor import Glance, Tallies, Terminal, shown
+from host_tools.ui.monitor import Glance, Terminal
 
 ELECTION = (
     "n1 stat commit=123456 heap=12000 leader=3 role=follower rssi=-61 term=4 vote=3",
@@ -24,33 +24,6 @@ def items(*lines):
         node, rest = line.split(" ", 1)
         parser = LogParser(f"/dev/ttyUSB{node[1]}")
         yield from parser.feed(f"[raft] {node} 0000100 {rest}\n".encode(), 100_000.0)
-
-
-@pytest.mark.parametrize(
-    ("watched", "vote"),
-    [
-        (3, "node 1 votes for node 2, which now has 2 of 3 votes"),
-        (2, "it votes for node 2 in term 5"),
-    ],
-)
-def test_an_election_in_words(watched, vote):
-    tallies = Tallies(watched)
-
-    assert [shown(tallies.worded(item), True)[0] for item in items(*ELECTION[1:])] == [
-        "it hears no leader for 312 ms, and asks who would vote for it",
-        "it refuses node 2 a vote in term 5: a leader may still be alive",
-        "it stands for election in term 5",
-        "it waits for a leader in term 5",
-        vote,
-        "it leads in term 5",
-    ]
-
-
-def test_an_event_of_an_app_with_the_same_name_is_no_vote():
-    tallies = Tallies(3)
-    *_, last = map(tallies.worded, items(*ELECTION, "n1 voted term=spring"))
-
-    assert shown(last, True) == ["voted term=spring"]
 
 
 def test_the_column_follows_the_vote_of_the_present_term():

@@ -5,11 +5,13 @@ from itertools import permutations
 
 import pyte
 import pytest
+from click.testing import CliRunner
 from rich.console import Console
 
+from host_tools.cli.commands.monitor import monitor as command
 from host_tools.device.log_parser import LogParser
-from host_tools.ui.monitor import Glance, Terminal, Watcher
-from host_tools.ui.story import HOLD_S, Story
+from host_tools.device.story import HOLD_S, Story
+from host_tools.ui.monitor import Glance, Logs, Terminal, Watcher
 from tests.support.pty_board import PtyBoard, Stream
 
 PRINTED = {
@@ -109,6 +111,45 @@ def test_a_board_that_stays_without_a_leader_says_so_and_one_that_resigns_at_onc
 
     waits = "it waits for a leader in term 4"
     assert monitor.sentences() == [f"n2 {waits}", ASKS, f"n1 {waits}"]
+
+
+def test_a_handover_is_named_as_the_cause():
+    monitor = Monitor()
+    monitor.hear(2, "candidate handover=1 last=9 term=5 voters=3")
+
+    assert "in term 5 as node 1 hands over" in monitor.items[0].words
+
+
+def test_saved_logs_are_retold_in_order(tmp_path):
+    for node, lines in PRINTED.items():
+        data = "".join(f"[raft] n{node} 0000100 {line}\r\n" for line in lines).encode()
+        Logs(tmp_path).write([*LogParser("port").feed(data, 100_000 + node / 100)])
+    (tmp_path / "n3.log").write_bytes(b"\xef\xbb\xbf" + (tmp_path / "n3.log").read_bytes() + b"\n")
+
+    shown = CliRunner().invoke(command, ["--words", str(tmp_path)])
+
+    rows = [" ".join(row.split()[1:2] + row.split()[3:]) for row in shown.output.splitlines()]
+    assert [row for row in rows if row != REFUSES][:4] == [ASKS, STANDS, VOTES, LEADS]
+    assert sorted(rows) == sorted([ASKS, STANDS, VOTES, REFUSES, LEADS, *FOLLOW])
+
+
+def test_a_saved_log_keeps_a_pulled_plug(tmp_path):
+    parser = LogParser("port")
+    items = [*parser.feed(b"[raft] n1 0000100 leader term=1\n", 100_000)]
+    Logs(tmp_path).write([*items, parser.told(100_001, "gone", "gone: waiting for it")])
+
+    shown = CliRunner().invoke(command, ["--words", str(tmp_path / "n1.log")])
+
+    assert shown.output.endswith(" n1 gone: waiting for it\n")
+
+
+@pytest.mark.parametrize(("name", "cause"), [("a.log", "hasn't written it"), ("b.log", "not all")])
+def test_a_file_that_is_no_saved_log_is_refused(tmp_path, name, cause):
+    (tmp_path / "a.log").write_text("[raft] n1 0000100 leader term=1\n")
+
+    shown = CliRunner().invoke(command, [str(tmp_path / name)])
+
+    assert shown.exit_code and cause in shown.output
 
 
 @pytest.mark.parametrize("line", ["voted term=spring", "voted term=5", "leader of=the_pack"])

@@ -139,15 +139,13 @@ def test_a_write_the_network_and_members(browser: Browser, typist: Typist) -> No
 
 
 def test_a_scene_is_played(browser: Browser, typist: Typist) -> None:
-    typist.choose("A leader cut off")
+    typist.go_to("#scene-list a")
+    typist.press(Keys.ENTER)
+    browser.wait(lambda: "Nodes 2 and 3 time out together" in browser.text("#caption"))
 
-    browser.wait(lambda: "has an entry that nobody else gets" in browser.text("#events"))
-    assert browser.driver.switch_to.active_element.text == "A leader cut off"
-
-    typist.press("l")
-    browser.wait(lambda: "too few nodes have it: it isn't committed" in browser.text("#events"))
-    browser.wait(lambda: "is back: look what it gets" in browser.text("#events"))
-    browser.wait(lambda: len(browser.all("#logs .committed[title*='put lamp green']")) >= 5)
+    typist.go_to("#scene-list a")
+    typist.press(Keys.ENTER)
+    browser.one(".live-page .node.leader")
 
 
 def test_the_help_opens_and_closes(browser: Browser, typist: Typist) -> None:

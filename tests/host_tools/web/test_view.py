@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from selenium.webdriver.common.action_chains import ActionChains
+from selenium.webdriver.support.ui import Select
 
 from host_tools.raftlib import FIRMWARE
 from tests.host_tools.web.browser import Browser, opened
@@ -55,7 +56,7 @@ def test_a_kill_by_click_shows_an_election_and_the_time_before_stays(browser: Br
     browser.one(f".node.down[data-node='{killed}']")
     successor = browser.wait(lambda: (found := browser.leader()) == last_elected(browser) and found)
     assert successor != killed
-    assert "heard no leader for" in browser.text("#events")
+    assert "hears no leader for" in browser.text("#events")
 
     back = browser.button("◂")
     before = f".node.leader[data-node='{killed}']"
@@ -108,11 +109,42 @@ def test_a_line_that_is_drawn_cuts_the_links_that_it_crosses(browser: Browser) -
     browser.wait(lambda: not browser.all(".link.cut"))
 
 
-def test_a_scene_says_what_to_look_at(browser: Browser) -> None:
-    browser.press("A leader cut off")
+def test_a_deed_returns_a_paused_picture_to_the_present(browser):
+    node = browser.choose(".node.follower:not(.chosen)")
+    browser.one("#play").click()
+    browser.wait(lambda: "ago" in browser.text("#clock"))
 
-    browser.wait(lambda: "has an entry that nobody else gets" in browser.text("#events"))
-    browser.wait(lambda: "The links are whole" in browser.text("#events"))
+    browser.press("Kill")
+
+    browser.one(f".node.down[data-node='{node}']")
+    ActionChains(browser.driver).send_keys(" ").perform()  # It pauses, and presses no button.
+    browser.wait(lambda: "ago" in browser.text("#clock"))
+    assert "Start" in browser.text("#chosen")
+    browser.press("Start")
+    browser.one(f".node.follower[data-node='{node}']")
+
+
+def test_a_write_on_a_leader_that_is_cut_off_stays_there(tmp_path):
+    with opened(1366, 768) as browser, viewed(tmp_path, "--nodes", "3", "--slow", SLOW) as address:
+        browser.driver.get(address)
+        browser.one("#logs .committed[title*='a client begins']")
+        browser.wait(lambda: len(browser.all("#logs .committed[title*='capacities']")) == 3)
+        Select(browser.one("#slow")).select_by_value("100")  # A cut-off leader soon gives way.
+        old = browser.choose(".node.leader")
+        for name, text in ("#key", "temperature"), ("#value", "21.5"):
+            browser.one(name).clear()
+            browser.one(name).send_keys(text)
+        for i in 0, 1:
+            browser.wait(lambda i=i: browser.all("#chosen .links button")[i].click() or True)
+            browser.wait(lambda i=i: len(browser.all(".link.cut")) == i + 1)
+
+        browser.press("Write here")
+
+        cell = browser.one(f"#logs [data-node='{old}'] .open[title*='21.5'] b")
+        assert cell.get_property("scrollWidth") <= cell.get_property("clientWidth")
+        Select(browser.one("#slow")).select_by_value(SLOW)
+        browser.wait(lambda: browser.leader() != old and browser.all(".node.chosen:not(.leader)"))
+        assert len(browser.all("#logs [title*='21.5']")) == 1
 
 
 def test_housekeeping_is_narrow_and_all_logs_fit_a_laptop(browser: Browser) -> None:
@@ -165,13 +197,19 @@ def test_a_run_is_kept_as_a_page_that_plays_by_itself(tmp_path: Path) -> None:
             leader = browser.leader()
             assert not is_wider(browser)
             assert browser.errors() == []
+        browser.wait(lambda: browser.text("#headline") == "The view has ended")
+        saving = {"behavior": "allow", "downloadPath": str(tmp_path / "kept")}
+        browser.driver.execute_cdp_cmd("Browser.setDownloadBehavior", saving)
+        browser.press("Keep this run")
+        browser.wait((tmp_path / "kept" / "run.html").exists)
         browser.driver.get("about:blank")
         browser.errors()  # that nobody answers any more
 
-        browser.driver.get(file.as_uri())
+        for page in file, tmp_path / "kept" / "run.html":
+            browser.driver.get(page.as_uri())
 
-        browser.wait(lambda: browser.leader() == leader)
-        assert browser.errors() == []
+            browser.wait(lambda: browser.leader() == leader)
+            assert browser.errors() == []
 
 
 def last_elected(browser: Browser) -> int:

@@ -19,6 +19,7 @@ A module that takes long may also say `NEWEST = False`, and does without the new
 
 import ast
 import functools
+import json
 import linecache
 import re
 import subprocess
@@ -33,8 +34,9 @@ import pytest
 
 from host_tools import micropython
 from host_tools.micropython import Interpreter
+from host_tools.ui import pytest_plugin
 from tests.support.interpreter import claimed
-from tests.support.interpreter.run_portable import MARK
+from tests.support.interpreter.run_portable import MARK, RECORDING
 
 ROOT = Path(__file__).resolve().parents[3]
 CAN_LINK = bool(find_spec("mpy_cross"))  # `make test-core` doesn't install the toolchain.
@@ -98,7 +100,9 @@ class PortableItem(pytest.Item):
     def runtest(self) -> None:
         outcome = self.batch.outcome(self)
         if not outcome.passed:
-            pytest.fail(outcome.output, pytrace=False)
+            output, _, records = outcome.output.partition(RECORDING)
+            self.stash[pytest_plugin.RECORDS] = json.loads(records or "[]")
+            pytest.fail(output, pytrace=False)
         print(outcome.output, end="")
 
     def reportinfo(self) -> tuple[Path, int, str]:

@@ -8,9 +8,11 @@ one an interpreter died in or was stopped in. What a test prints lies between th
 """
 
 import gc
+import json
 import sys
 
 MARK = "\x1e"  # ASCII record separator: tells our lines from what tests print
+RECORDING = "\nrecording: "  # stands before that of a failed scenario
 
 
 def run(module_name: str, test_names: list[str]):  # type: ignore[no-untyped-def]
@@ -22,10 +24,17 @@ def run(module_name: str, test_names: list[str]):  # type: ignore[no-untyped-def
             getattr(module, name)()
         except Exception as error:
             sys.print_exception(error)  # type: ignore[attr-defined]
+            print(RECORDING + json.dumps(_take_recording()))
             print(MARK + "FAIL " + name)
         else:
+            _take_recording()
             print(MARK + "ok " + name)
         yield
+
+
+def _take_recording() -> list:
+    kit = sys.modules.get("host_tools.scenarios.recording")
+    return kit.take_latest() if hasattr(kit, "take_latest") else []  # Linked code has other names.
 
 
 if __name__ == "__main__":

@@ -16,8 +16,8 @@ export function toast(text) {
   fading = setTimeout(() => box.classList.remove("shown"), TOAST_MS);
 }
 
-/** @param {(records: any[][]) => void} take @param {() => void} begin @returns {Do} */
-export function connect(take, begin) {
+/** @param {(records: any[][]) => void} take @param {() => void} begin @param {() => void} end @returns {Do} */
+export function connect(take, begin, end) {
   /** @type {WebSocket} */
   let socket;
   const open = () => {
@@ -35,6 +35,7 @@ export function connect(take, begin) {
     };
     socket.onclose = () => {
       document.body.classList.add("alone");
+      end();
       setTimeout(open, AGAIN_MS);
     };
   };

@@ -7,7 +7,8 @@ import { isHousekeeping } from "view/words.js";
 /** @typedef {import("view/model.js").State} State */
 /** @typedef {import("view/model.js").Node} Node */
 
-const CELL = 76, NARROW = 14; // px, each with its gap
+const CELL = 76, WIDE = 230, NARROW = 14; // px, each with its gap
+const LETTER = 7.6, PADDING = 16;
 const NAME = 80;
 const REPEATED = "a check of the leader's majority";
 
@@ -21,6 +22,13 @@ export function made(name, style, text = "") {
 
 /** @param {string} text without the word that most begin with */
 const short = (text) => text.replace(/^put (\S+) /, "$1=").replace(/^members .*/, "config");
+
+/** @param {HTMLElement} cell @param {number} width with the gap */
+function sized(cell, width) {
+  cell.classList.toggle("narrow", width === NARROW);
+  cell.style.width = `${width - 2}px`;
+  return cell;
+}
 
 export class Logs {
   /** @param {HTMLElement} root @param {Map<string, [string, number]>} texts */
@@ -57,22 +65,24 @@ export class Logs {
   }
 
   /**
-   * The last indexes that fit, each with whether it is narrow: no node has more than housekeeping there.
-   * @param {Node[]} nodes @returns {Map<number, boolean>}
+   * The last indexes that fit, each with its width. It is narrow if no node has more than housekeeping there.
+   * @param {Node[]} nodes @returns {Map<number, number>}
    */
   _columnsOf(nodes) {
-    /** @type {[number, boolean][]} */
+    /** @type {[number, number][]} */
     const columns = [];
     let room = Math.max(3 * CELL, this._root.clientWidth - NAME - 4);
     const last = Math.max(0, ...nodes.map((node) => node.last ?? 0));
     for (let index = last; index > 0; index--) {
       const texts = nodes.flatMap((node) => this._textOf(node, index) ?? []);
       const isNarrow = texts.length > 0 && texts.every(isHousekeeping);
-      if (room < (isNarrow ? NARROW : CELL)) return new Map(columns);
-      room -= isNarrow ? NARROW : CELL;
-      columns.unshift([index, isNarrow]);
+      const needed = PADDING + LETTER * Math.max(0, ...texts.map((text) => short(text).length));
+      const width = isNarrow ? NARROW : Math.ceil(Math.min(WIDE, Math.max(CELL, needed)));
+      if (room < width && columns.length) return new Map(columns);
+      room -= width;
+      columns.unshift([index, width]);
     }
-    for (let index = last + 1; room >= CELL; index++, room -= CELL) columns.push([index, false]);
+    for (let index = last + 1; room >= CELL; index++, room -= CELL) columns.push([index, CELL]);
     return new Map(columns);
   }
 
@@ -84,26 +94,22 @@ export class Logs {
     return text === "no-op" && termAt(index - 1) === termAt(index) ? REPEATED : text;
   }
 
-  /** @param {Map<number, boolean>} columns */
+  /** @param {Map<number, number>} columns */
   _headOf(columns) {
     const row = made("div", "row head");
     row.append(made("span", "name", "Logs"));
-    for (const [index, isNarrow] of columns) {
-      row.append(isNarrow ? made("span", "index narrow") : made("span", "index", `${index}`));
+    for (const [index, width] of columns) {
+      row.append(sized(made("span", "index", width === NARROW ? "" : `${index}`), width));
     }
     return row;
   }
 
-  /** @param {Node} node @param {Map<number, boolean>} columns @param {number|undefined} match */
+  /** @param {Node} node @param {Map<number, number>} columns @param {number|undefined} match */
   _rowOf(node, columns, match) {
     const row = made("div", `row ${node.life} ${node.role}`);
     row.dataset.node = `${node.id}`;
     row.append(made("span", "name", `Node ${node.id}`));
-    for (const [index, isNarrow] of columns) {
-      const cell = this._cellOf(node, index, index === match);
-      cell.classList.toggle("narrow", isNarrow);
-      row.append(cell);
-    }
+    for (const [index, width] of columns) row.append(sized(this._cellOf(node, index, index === match), width));
     return row;
   }
 

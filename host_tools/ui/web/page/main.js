@@ -23,7 +23,6 @@ const KEYS = [
   ["T", "one follower's election timeout runs out"],
   ["A", "those of all followers do, at the same time"],
   ["B", "all nodes that are down or paused go on"],
-  ["L", "most are down, and a client writes: the scene “Too few nodes”"],
   ["1 to 9", "choose that node; K kills or starts it, P pauses it"],
   ["M", "read a message that is on its way, then the next"],
   ["Escape", "choose nothing"],
@@ -32,6 +31,7 @@ const KEYS = [
 /** @param {string} id */
 const at = (id) => /** @type {any} */ (document.getElementById(id));
 
+const source = /** @type {HTMLElement} */ (document.documentElement.cloneNode(true)); // for `keep`
 const kept = JSON.parse(at("run").textContent);
 const run = new Run();
 const player = new Player(run, !kept);
@@ -41,15 +41,21 @@ let writes = 0;
 let drawn = 0; // when what can be read was
 
 /** @type {Do|null} */
-const act = kept ? null : connect(
+const send = kept ? null : connect(
   (records) => {
     run.take(records);
     player.hear();
   },
   () => {
-    if (run.records.length) location.reload(); // another run may be there now
+    if (!player.isLive) location.reload(); // another run may be there now
   },
+  () => player.stop(),
 );
+/** @type {Do|null} A deed acts on the present, so the picture returns there. */
+const act = send && ((name, facts) => {
+  if (player.isLive) player.follow();
+  send(name, facts);
+});
 const panel = new Panel(run, act);
 const cards = new Cards(at("boards"), act);
 const logs = new Logs(at("logs"), run.texts);
@@ -79,7 +85,8 @@ function choose(what) {
 function draw() {
   const time = player.go();
   const state = run.at(time);
-  const headline = headlineOf(state, time);
+  const isOver = !kept && !player.isLive && time >= player.end;
+  const headline = isOver ? "The view has ended" : headlineOf(state, time);
   if (at("headline").textContent !== headline) at("headline").textContent = headline;
   const advice = state.world.advice ?? "";
   if (at("advice").textContent !== advice) at("advice").textContent = advice;
@@ -116,7 +123,11 @@ at("more").onclick = () => {
   if (spare && isSure(run.head, `Add node ${spare} to the cluster?`)) act?.("add", { node: spare });
   if (!spare) toast("All nodes of this cluster are members: remove one first.");
 };
-at("keep").onclick = () => location.assign("run.html");
+at("keep").onclick = keep;
+// After a click, the space bar is the player's again.
+addEventListener("click", (event) => {
+  if (event.detail) /** @type {HTMLElement|null} */ (document.activeElement?.closest("button, summary, .node"))?.blur();
+});
 at("ask").onclick = () => at("help").showModal();
 at("help").append(made("h2", "", "Keys"), ...KEYS.flatMap(([key, text]) => {
   const line = made("p", "");
@@ -147,7 +158,6 @@ const HANDS = {
     if (node.life === "down") act?.("start", { node: node.id });
     if (node.life === "paused") act?.("resume", { node: node.id });
   }),
-  l: () => act?.("scene", { name: "too_few" }),
   k: () => {
     const node = run.head.nodes.get(chosen);
     if (node) act?.(node.life === "down" ? "start" : "kill", { node: chosen });
@@ -189,6 +199,18 @@ async function unpacked(part) {
   const bytes = Uint8Array.from(atob(part), (letter) => letter.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate"));
   return JSON.parse(await new Response(stream).text());
+}
+
+/** Save this page with its own records, so that it works after the view has ended too. */
+async function keep() {
+  const stream = new Blob([JSON.stringify(run.records)]).stream().pipeThrough(new CompressionStream("deflate"));
+  const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
+  const part = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+  const copy = /** @type {any} */ (source.cloneNode(true));
+  copy.querySelector("#run").textContent = JSON.stringify([part]);
+  copy.querySelector("#scene-list").replaceChildren();
+  const href = URL.createObjectURL(new Blob([`<!doctype html>\n${copy.outerHTML}`], { type: "text/html" }));
+  Object.assign(made("a", ""), { href, download: "run.html" }).click();
 }
 
 document.body.classList.add(kept ? "kept" : "live-page");

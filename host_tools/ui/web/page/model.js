@@ -16,13 +16,13 @@
  * @typedef {{title: string, app: string, on: boolean, inputs: Record<string, number>,
  *   outputs?: Record<string, any>, lines: string[]}} Board never changed, only replaced
  * @typedef {{slow: number, delay: number, loss: number, cuts: number[][], own: boolean,
- *   apps?: boolean, advice?: string}} World
+ *   apps?: boolean, advice?: string, scenario?: boolean}} World
  * @typedef {{nodes: Map<number, Node>, world: World, letters: Letter[], values: Map<string, Value>,
  *   boards: Map<number, Board>, leaderless: number|null, scene: string}} State
  * @typedef {{at: number, text: string, node: number, kind: string}} Happening
  */
 
-import { happenings } from "view/words.js";
+import { happeningOf } from "view/words.js";
 
 const LOG_SHOWN = 64; // entries of a log that are kept
 const LEAST_SEEN_MS = 220; // a message is drawn for so long, however fast it was
@@ -141,9 +141,8 @@ export class Run {
       if (this.records.length % CHECKPOINT === 0) {
         this._copies.push({ place: this.records.length, state: copied(this.head) });
       }
-      for (const happening of happenings(this.head, record, this.texts)) {
-        this.happenings.push(happening);
-      }
+      const happening = happeningOf(record);
+      if (happening) this.happenings.push(happening);
       this._apply(this.head, record, true);
       this.records.push(record);
     }
@@ -212,7 +211,8 @@ export class Run {
       [node.life, node.why, node.silentSince] = rest.slice(1);
       if (node.life === "down" || node.life === "silent") {
         Object.assign(node, { role: "", leader: 0, timer: null, match: {} });
-        state.letters = state.letters.filter((letter) => letter.from !== node.id); // never sent
+        // A process delays its own messages, so they end with it.
+        state.letters = state.letters.filter((letter) => letter.from !== node.id || state.world.scenario);
       }
     } else if (what === "w") state.world = rest[0];
     else if (what === "h") state.boards.set(rest[0], { ...state.boards.get(rest[0]), ...rest[1] });
@@ -266,6 +266,6 @@ function letterOf(at, told) {
   return {
     at, from, to, kind, term, index, logTerm, commit, ctx, entries, more,
     isLost: ms < 0,
-    until: at + Math.max(ms, LEAST_SEEN_MS),
+    until: at + Math.max(Math.abs(ms), LEAST_SEEN_MS),
   };
 }

@@ -4,7 +4,7 @@
 import { isThere, leaderOf, roleOf, shownNodes } from "view/model.js";
 import { fieldsOf, LEGEND, sentenceOf } from "view/words.js";
 import { made } from "view/logs.js";
-import { SHAPES, svg } from "view/ring.js";
+import { shapeOf, svg } from "view/ring.js";
 import { toast } from "view/live.js";
 
 /** @typedef {import("view/model.js").State} State */
@@ -80,7 +80,7 @@ export class Panel {
       const item = made("span", "kind");
       const picture = svg("svg", { viewBox: "-13 -13 26 26", "aria-hidden": "true" }, item);
       const letter = svg("g", { class: `letter ${kind} t1` }, picture);
-      svg("path", { d: SHAPES[kind] }, letter);
+      svg("path", { d: shapeOf(kind) }, letter);
       item.append(text);
       at("kinds").append(item);
     }
@@ -96,7 +96,8 @@ export class Panel {
       const facts = factsOf(node);
       this._once("facts", `${facts}`, () => at("chosen").querySelector("dl").replaceWith(table(facts)));
     }
-    this._once("scene-list", JSON.stringify(state.world), () => this._drawWorld(state));
+    this._once("caption", state.scene, () => at("caption").textContent = state.scene);
+    this._once("world", JSON.stringify(state.world), () => this._drawWorld(state));
     this._once("values", [...state.values.values()].map((v) => `${v.key} ${v.value} ${v.index}`)
       .join("\n"), () => this._drawValues(state));
     const events = this._run.happenings.filter((h) => h.at <= time).slice(-EVENTS);
@@ -115,7 +116,7 @@ export class Panel {
 
   /** @param {State} state @param {any} chosen */
   _keyOf(state, chosen) {
-    if (typeof chosen !== "number") return chosen ? `${chosen.at} ${chosen.from} ${chosen.to}` : state.scene;
+    if (typeof chosen !== "number") return chosen ? `${chosen.at} ${chosen.from} ${chosen.to}` : "";
     const node = state.nodes.get(chosen);
     const shown = shownNodes(state).map(({ id }) => id);
     return JSON.stringify([chosen, node?.role, node?.life, node?.why, shown, state.world.cuts]);
@@ -134,8 +135,6 @@ export class Panel {
       if (node) this._drawNode(box, state, node);
     } else if (chosen) {
       this._drawLetter(box, chosen);
-    } else if (state.scene) {
-      box.append(made("p", "scene", state.scene));
     }
   }
 
@@ -181,6 +180,8 @@ export class Panel {
         leads || (isThere(node) ? "" : "it doesn't run")),
       button("Remove", sure(`Remove node ${id} from the cluster?`, () => act("remove", { node: id }))),
     );
+    const write = () => act("aim", { node: id, key: at("key").value, value: at("value").value });
+    deeds.append(button("Write here", write, off || (leads ? "" : "it doesn't lead")));
     box.append(deeds);
     if (why) box.append(made("p", "why", `Grey: ${why}.`));
     const others = shownNodes(state).filter((other) => other.id !== id);
@@ -199,15 +200,6 @@ export class Panel {
   /** @param {State} state */
   _drawWorld(state) {
     const { world } = state;
-    const scenes = /** @type {any} */ (world).scenes ?? [];
-    at("scenes").hidden = !scenes.length;
-    refill(at("scene-list"), () => {
-      for (const [name, title, look] of scenes) {
-        const choice = button(title, () => this._act?.("scene", { name }));
-        choice.title = look;
-        at("scene-list").append(choice);
-      }
-    });
     at("slow").value = `${world.slow}`;
     at("delay").value = `${world.delay}`;
     at("loss").value = `${world.loss}`;
@@ -224,7 +216,7 @@ export class Panel {
     at("values").tBodies[0].replaceChildren(...values.map(({ key, value, index }) => {
       const row = made("tr", "");
       const by = this._run.clients.get(index);
-      row.append(made("td", "", key), made("td", "", value),
+      row.append(made("td", "", key), made("td", "", value.replace(/(?<=^.{120}).+/su, "…")),
         made("td", "", index ? `entry ${index}${by ? `, by client ${by}` : ""}` : ""));
       return row;
     }));
@@ -237,6 +229,7 @@ export function headlineOf(state, time) {
   if (leader) return `Node ${leader.id} leads in term ${leader.term}`;
   if (state.world.advice) return "No node answers";
   if (!state.nodes.size) return "Waiting for the first node";
+  if (state.world.scenario) return "No leader";
   const ms = (time - (state.leaderless ?? time)) / state.world.slow;
   return `No leader for ${ms < 10000 ? `${Math.floor(ms / 10) * 10} ms` : `${Math.floor(ms / 1000)} s`}`;
 }

@@ -5,7 +5,7 @@
 
 const LAG_MS = 180; // behind what happens now, so that all of it has come
 const SPEEDS = [0.1, 0.25, 0.5, 1, 2, 5, 20];
-const MARKED = ["lead", "deed", "scene", "snapshot", "drop"];
+const MARKED = ["leader", "deed", "scene", "snapshot", "drop"];
 
 /** @param {string} id */
 const at = (id) => /** @type {any} */ (document.getElementById(id));
@@ -37,6 +37,11 @@ export class Player {
   /** Something has come. */
   hear() {
     this._ahead = Math.max(this._ahead, this._run.end - performance.now());
+  }
+
+  /** Nothing more will come. */
+  stop() {
+    this.isLive = this.isFollowing = false;
   }
 
   get end() {
@@ -95,6 +100,7 @@ export class Player {
     const line = at("time");
     [line.min, line.max, line.value] = [begin, end, this.time];
     at("play").textContent = this.isPlaying ? "Pause" : "Play";
+    at("end").hidden = this.isLive || this.time < this.end;
     at("now").setAttribute("aria-pressed", `${this.isFollowing}`);
     const behind = (end - this.time) / 1000;
     at("clock").textContent = this.isFollowing ? "now" : this.isLive ? `${behind.toFixed(1)} s ago`

@@ -21,7 +21,7 @@ const ASIDE = 9; // how far from the link a message travels, so that two ways do
 const CLICK = 6; // a shorter stroke is a click
 
 /** @type {Record<string, string>} */
-export const SHAPES = {
+const SHAPES = {
   ask: "M0-9 9 7H-9z",
   "answer yes": "M-9 0-3 7 9-6 6-9-3 1-6-3z",
   "answer no": "M-8-5-5-8 0-3 5-8 8-5 3 0 8 5 5 8 0 3-5 8-8 5-3 0z",
@@ -31,6 +31,9 @@ export const SHAPES = {
   refusal: "M-8-5-5-8 0-3 5-8 8-5 3 0 8 5 5 8 0 3-5 8-8 5-3 0z",
   snapshot: "M-11-8H11V8H-11zM-11-2H11M-11 3H11",
 };
+
+/** @param {string} kind of a message. One of a pre-vote is hollow. */
+export const shapeOf = (kind) => SHAPES[kind.replace(" pre", "")];
 
 /** @param {string} name @param {Record<string, string|number>} facts @param {Element} [parent] */
 export function svg(name, facts, parent) {
@@ -194,7 +197,7 @@ export class Ring {
     const element = svg("g", { class: `letter ${kind}${tone}${letter.isLost ? " lost" : ""}`,
       role: "img", "aria-label": sentenceOf(letter) }, this._letters);
     svg("circle", { r: 15, class: "reach" }, element);
-    svg("path", { d: SHAPES[kind] }, element);
+    svg("path", { d: shapeOf(kind) }, element);
     element.addEventListener("click", () => this._hands.letter(letter));
     this._flying.set(letter, element);
     return element;
@@ -264,6 +267,6 @@ const side = (a, b, p) => (b.x - a.x) * (p.y - a.y) - (b.y - a.y) * (p.x - a.x) 
 function timeLeft(node, state, time) {
   if (!node.timer) return 0;
   const [elapsed, of] = node.timer;
-  const since = node.life === "paused" ? 0 : (time - node.timerAt) / state.world.slow;
+  const since = node.life === "paused" || state.world.scenario ? 0 : (time - node.timerAt) / state.world.slow;
   return Math.min(1, Math.max(0, 1 - (elapsed + since) / of));
 }

@@ -1,15 +1,14 @@
 // @ts-check
 // What happens, in words.
 
-/** @typedef {import("view/model.js").State} State */
 /** @typedef {import("view/model.js").Letter} Letter */
 /** @typedef {import("view/model.js").Happening} Happening */
 
 // Kinds of messages (raft/wire/messages.py): how they are drawn, and what they are
 /** @type {Record<number, [string, string]>} */
 export const KINDS = {
-  1: ["ask", "asks whether it would get the vote"],
-  2: ["answer", "answers whether it would vote"],
+  1: ["ask pre", "asks whether it would get the vote"],
+  2: ["answer pre", "answers whether it would vote"],
   3: ["ask", "asks for the vote"],
   4: ["answer", "answers with its vote"],
   5: ["append", "brings entries"],
@@ -30,6 +29,7 @@ export const KINDS = {
 
 /** @type {[string, string][]} */
 export const LEGEND = [
+  ["ask pre", "request for a pre-vote"], ["answer pre yes", "pre-vote"],
   ["ask", "request for a vote"], ["answer yes", "vote"], ["answer no", "no vote"],
   ["append", "new entries"], ["beat", "heartbeat"], ["ack", "acknowledgement"],
   ["refusal", "refusal"], ["snapshot", "snapshot"],
@@ -39,7 +39,7 @@ export const LEGEND = [
 export function kindOf(letter) {
   const kind = KINDS[letter.kind]?.[0] ?? "beat";
   if (kind === "append" && !letter.entries.length) return "beat";
-  return kind === "answer" ? `answer ${letter.index ? "yes" : "no"}` : kind;
+  return kind.startsWith("answer") ? `${kind} ${letter.index ? "yes" : "no"}` : kind;
 }
 
 /** @param {Letter} letter @returns {string} */
@@ -74,94 +74,10 @@ export function fieldsOf(letter) {
   return fields;
 }
 
-/** @param {number[]} ids */
-export const list = (ids) =>
-  ids.length > 1 ? `${ids.slice(0, -1).join(", ")} and ${ids[ids.length - 1]}` : `${ids[0] ?? ""}`;
-
-/**
- * @param {State} state as it was before the record
- * @param {any[]} record
- * @param {Map<string, [string, number]>} texts
- * @returns {Happening[]}
- */
-export function happenings(state, record, texts) {
-  const [what, at, ...rest] = record;
-  const say = (/** @type {string} */ kind, /** @type {number} */ node, /** @type {string} */ text) =>
-    [{ at, node, kind, text }];
-  if (what === "a") return say(rest[1] ? "scene" : "deed", 0, rest[0]);
-  if (what === "p") return say("print", rest[0], `Node ${rest[0]}: ${rest[1]}`);
-  if (what === "l") return ofLog(state, rest, say);
-  return what === "s" ? ofState(state, rest[0], rest[1], texts, say) : [];
-}
-
-/** @param {State} state @param {any[]} told @param {any} say @returns {Happening[]} */
-function ofLog(state, [id, from, runs, begins], say) {
-  const log = state.nodes.get(id)?.log;
-  const last = log ? log.first + log.terms.length - 1 : 0;
-  if (begins) {
-    return log && !runs.length && from > last + 1
-      ? say("snapshot", id, `Node ${id} was so far behind that it got a snapshot, up to entry ${from - 1}.`)
-      : [];
-  }
-  if (!log || from > last) return [];
-  const which = last > from ? `entries ${from} to ${last}` : `entry ${from}`;
-  return say("drop", id, `Node ${id} drops ${which}: the leader has something else there.`);
-}
-
-/**
- * @param {State} state @param {number} id @param {any} changed
- * @param {Map<string, [string, number]>} texts @param {any} say
- * @returns {Happening[]}
- */
-function ofState(state, id, changed, texts, say) {
-  const before = state.nodes.get(id);
-  const term = changed.term ?? before?.term;
-  /** @type {Happening[]} */
-  const found = [];
-  if (changed.role && changed.role !== before?.role) {
-    found.push(...ofRole(state, id, changed, term, before?.role ?? "", say));
-  }
-  if (changed.vote && changed.vote !== id && before?.vote !== changed.vote) {
-    found.push(...say("vote", id, `Node ${id} votes for node ${changed.vote} in term ${term}.`));
-  }
-  if (changed.commit > (before?.commit ?? 0) && before?.role === "leader" && state.world.slow >= 5) {
-    const [text] = texts.get(`${changed.commit}.${term}`) ?? [""];
-    if (text && text !== "no-op" && !isHousekeeping(text)) {
-      found.push(...say("commit", id, `A majority has entry ${changed.commit} (${text}): it is committed.`));
-    }
-  }
-  const voters = changed.voters;
-  if (voters && before?.voters && `${voters}` !== `${before.voters}` && before.role === "leader") {
-    found.push(...say("members", id, `Nodes ${list(voters)} have a vote now.`));
-  }
-  return found;
-}
-
-/**
- * @param {State} state @param {number} id @param {any} changed @param {number} term
- * @param {string} before @param {any} say
- * @returns {Happening[]}
- */
-function ofRole(state, id, changed, term, before, say) {
-  const role = changed.role;
-  if (role === "precandidate") {
-    const since = changed.silence ? `heard no leader for ${changed.silence} ms and ` : "";
-    return say("stand", id, `Node ${id} ${since}asks who would vote for it.`);
-  }
-  if (role === "candidate") {
-    return say("stand", id, `Node ${id} stands for election in term ${term} and asks for votes.`);
-  }
-  if (role === "leader") {
-    const votes = [...state.nodes.values()]
-      .filter((node) => node.id === id || (node.vote === id && node.term === term))
-      .map((node) => node.id).sort((a, b) => a - b);
-    const by = votes.length > 1 ? `, with the votes of ${list(votes)}` : "";
-    return say("lead", id, `Node ${id} leads in term ${term}${by}.`);
-  }
-  if (role === "out") return say("members", id, `Node ${id} is no member any more.`);
-  if (before === "leader") return say("lose", id, `Node ${id} leads no more.`);
-  if (before === "candidate") return say("lose", id, `Node ${id} was not elected.`);
-  return [];
+/** @param {any[]} record @returns {Happening|null} its line, which feed.py has worded */
+export function happeningOf([what, at, ...rest]) {
+  if (what === "a") return { at, node: 0, text: rest[0], kind: rest[1] ? "scene" : "deed" };
+  return what === "p" ? { at, node: rest[0], text: rest[1], kind: rest[2] } : null;
 }
 
 // What the nodes log for themselves (virtual/trace_records.py)

@@ -1,4 +1,4 @@
-"""Puts the lines of several boards into an order in which an election can be followed.
+"""Tells elections, for the monitor, the demo, the view and scenarios: in order, with the counts.
 
 Each port has its own delay, so the line of a new leader can arrive before the votes that made it
 one. A line therefore waits a moment for its cause, and the lines of one port keep their order.
@@ -11,11 +11,13 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from host_tools.device.event_words import sentence
 from host_tools.device.log_parser import Item
 
 HOLD_S = 1.0  # the longest wait, since the cause may be on a board that isn't watched
 MAX_CAMPAIGNS = 256  # that are remembered
 STEPS = "precandidate", "candidate", "voted", "vote_refused", "leader", "follower"
+EVENTS = (*STEPS, "no_winner")  # all that a node reports of elections
 
 
 class Waiting(NamedTuple):
@@ -119,7 +121,7 @@ class Story:
     def _with_count(self, item: Item, campaign: Campaign) -> str:
         votes = f"{len(campaign.votes)} of {campaign.voters} votes"
         if item.what == "candidate":
-            stands = f"it stands for election in term {item.facts['term']}"
+            stands = sentence(item.what, item.facts)
             return f"{stands}, with {votes}" if campaign.voters else stands
         if not campaign.voters:
             votes = f"at least {len(campaign.votes)} votes"

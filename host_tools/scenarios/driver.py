@@ -1,7 +1,18 @@
-"""Carries out a core's Readys for tests, in the order that `raft.node.Node` does. Portable."""
+"""Carries out a core's Readys, in the order that `raft.node.Node` does."""
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable
+
+    from raft.consensus.raft import Raft
+    from raft.consensus.rpc import Message
+    from raft.consensus.state import Ready
 
 
-def drive(core, write, send, inspect=None):
+def drive(
+    core: "Raft", write: "Callable[[Ready], None]", send: "Callable[[list[Message]], None]",
+    inspect: "Callable[[Ready], None] | None" = None,
+) -> None:  # fmt: skip
     """Do everything that the core wants done.
 
     write(ready): makes it durable. send(messages): must copy what it keeps, because the core reuses

@@ -1,0 +1,60 @@
+"""The entries of a scenario's logs, and the snapshots that stand for them."""
+
+import struct
+
+from raft.consensus.rpc import COMMAND, CONFIG
+from raft.members import founders
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Sequence
+
+    Entry = tuple[int, int, bytes]  # term, kind, data
+
+HEADER_BYTES = 12  # of a command: its time, session and number (raft/fsm/sessions.py)
+MAX_TEXT = 40
+
+
+def command(text: str, session: int, number: int) -> bytes:
+    return struct.pack("<III", 0, session, number if session else 0) + text.encode()
+
+
+def text_of(entry: "Entry") -> str:
+    _, kind, data = entry
+    if kind != COMMAND:
+        return "members" if kind == CONFIG else "no-op"
+    if len(data) >= HEADER_BYTES and not data[3]:  # A test may also propose bare bytes.
+        data = data[HEADER_BYTES:]
+    try:
+        return (repr(data) if b"\0" in data else str(data, "utf-8")).strip()[:MAX_TEXT]
+    except UnicodeError:
+        return repr(data)[:MAX_TEXT]
+
+
+def snapshot_of(
+    applied: "list[Entry]", size: int = 0, fill: int = 0, voters: "Sequence[int]" = (1, 2, 3)
+) -> bytes:
+    """A snapshot of these entries, filled up to `size` bytes with the byte `fill`.
+
+    voters: the initial members, if none of the entries is a configuration.
+    """
+    index, members = 0, founders(voters).data
+    for i, (_, kind, data) in enumerate(applied):
+        if kind == CONFIG:
+            index, members = i + 1, data
+    data = struct.pack("<HI", 4 + len(members), index) + members
+    data += b"".join([struct.pack("<IBH", t, kind, len(d)) + d for t, kind, d in applied])
+    data += bytes(7)  # No entry has the term 0.
+    return data + bytes([fill]) * (size - len(data))
+
+
+def restored(data: bytes) -> "list[Entry]":
+    """The entries that a snapshot stands for."""
+    applied: list[Entry] = []
+    at = 2 + struct.unpack_from("<H", data, 0)[0]
+    while True:
+        term, kind, size = struct.unpack_from("<IBH", data, at)
+        if term == 0:
+            return applied
+        at += 7 + size
+        applied.append((term, kind, data[at - size : at]))

@@ -1,0 +1,52 @@
+"""Ends the report of a failed test with its scenario, and saves that as a page."""
+
+import re
+import sys
+from collections.abc import Generator
+
+import pytest
+
+from host_tools.ui.web.history import Record
+
+FOLDER = "build/scenarios"
+RECORDS = pytest.StashKey[list[Record]]()  # of a test that has run in another interpreter
+MAX_NAME = 120
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--watch", action="store_true", help="also save the scenarios that pass")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(
+    item: pytest.Item,
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    report = yield
+    kit = sys.modules.get("host_tools.scenarios.recording")
+    records = kit.take_latest() if kit else []
+    if report.when == "call":
+        records = item.stash.get(RECORDS, records)
+    if records and (report.failed or report.when == "call" and item.config.getoption("watch")):
+        from host_tools.ui.web import scenario_report  # Most runs have no use for it.
+
+        name = re.sub(r"[^\w.-]+", "-", f"{item.path.stem}.{item.name}", flags=re.ASCII)
+        file = item.config.rootpath / FOLDER / f"{name[:MAX_NAME].rstrip('-')}.html"
+        try:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(scenario_report.as_page(item.name, records), encoding="utf-8")
+            command = (
+                f"Watch it: python{'3' * (sys.platform != 'win32')} -m webbrowser {file.as_uri()}"
+            )
+        except OSError as e:
+            command = f"It can't be saved as {file}: {e.strerror}"
+        if report.failed:
+            report.sections.append(("Scenario", f"{scenario_report.as_text(records)}\n{command}"))
+        else:
+            report.user_properties.append((FOLDER, command))
+    return report
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    for report in terminalreporter.stats.get("passed", []):
+        if command := dict(report.user_properties).get(FOLDER):
+            terminalreporter.write_line(command)

@@ -1,0 +1,76 @@
+"""The kit as the manual describes it. Portable."""
+
+from binascii import crc32
+
+from host_tools.scenarios import PlainRaft, Scenario, Violation, scenes
+from raft.consensus.rpc import COMMAND
+from tests.support.asserts import raises
+
+PORTABLE = True
+LINKED = False  # The linker folds the core's methods, so no subclass can replace one.
+
+
+def test_a_split_vote():
+    s = Scenario(4, PlainRaft)
+    s.timeout(1, 2)
+    s.deliver(1, 3)  # Node 3 hears node 1 first,
+    s.deliver(2, 4)  # and node 4 hears node 2 first.
+    s.deliver_all()
+    assert [s[node].vote for node in (1, 2, 3, 4)] == [1, 2, 1, 2]
+    assert s.leader() is None
+    s.run(1000, until=s.leader)
+    assert s.leader().term > 1
+
+
+def test_a_held_message_arrives_late_and_a_lost_one_never():
+    s = Scenario(3)
+    s.elect(1)
+    s.write(1, "x=1")
+    late = s.hold(1, 2)
+    s.lose(dst=3)
+    s.deliver_all()
+    assert [node.written for node in s.up()] == [["x=1"], [], []] and not s[1].committed
+
+    s.release(late)
+    s.deliver()
+    assert s[2].written == ["x=1"] and not s[1].committed
+    s.deliver()
+    assert s[1].committed == ["x=1"] and not s[3].written
+
+
+def test_followers_learn_of_each_commit():
+    s = Scenario(3)
+    s.elect(2)
+    for text in "abcde":
+        s.write(2, text)
+        s.deliver_all()
+        assert [node.committed[-1] for node in s.up()] == [text] * 3
+
+
+def test_a_step_that_cant_be_taken_is_refused():
+    s = Scenario(3)
+    s.elect(1)
+    s.crash(2)
+    assert s[2].role == "down"
+    for step in (
+        lambda: s.timeout(1), lambda: s.timeout(2), lambda: s.write(2, "x"), lambda: s.crash(4),
+        lambda: s.deliver(1, 4), lambda: s.isolate(4), lambda: Scenario(10),
+        lambda: Scenario(PlainRaft), lambda: s.isolate([1]), lambda: s.crash(s.leader()),
+    ):  # fmt: skip
+        raises(ValueError, step)
+
+
+def test_a_leader_that_rewrites_its_log_is_found():
+    s = Scenario(3)
+    s.elect(1)
+    index = s.write(1, "x=1")
+    s[1].log.truncate(index)
+    s[1].log.append((1, COMMAND, b"other"))
+
+    assert "Leader Append-Only" in str(raises(Violation, s.work, 1))
+
+
+def test_each_scene_holds_its_claims_and_plays_the_same_each_time():
+    for scene in scenes.SCENES.values():
+        sums = {crc32(repr(scenes.play(scene).recording.records()).encode()) for _ in range(2)}
+        assert len(sums) == 1

@@ -1,0 +1,114 @@
+"""What a scenario tells: in a test's report, in the view's feed, and by its captions."""
+
+import ast
+import inspect
+import re
+import subprocess
+import sys
+
+import pytest
+
+from host_tools.folders import FIRMWARE, MANUAL_FOLDER
+from host_tools.scenarios import Scenario, recording, scenes
+from host_tools.ui.web.feed import Feed, narrated
+from host_tools.ui.web.scenario_report import as_text
+
+FAILING = """
+from host_tools.scenarios import Scenario
+
+def test_fails():
+    s = Scenario(3)
+    s.elect(1)
+    s.isolate(1)
+    s.write(1, "x=1")
+    assert s[1].committed
+
+def test_passes():
+    Scenario(3).elect(2)
+
+def test_has_no_scenario():
+    assert False
+"""
+
+
+def lines(s):
+    return [record[3] for record in narrated(s.recording.records())[0] if record[0] == "p"]
+
+
+@pytest.mark.slow
+def test_a_failed_test_ends_with_its_steps_its_logs_and_a_page(tmp_path):
+    (tmp_path / "test_mine.py").write_text(FAILING)
+    command = [sys.executable, "-m", "pytest", "--watch", "-p", "host_tools.ui.pytest_plugin"]
+
+    report = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stdout
+
+    assert report.count("- Scenario -") == 1
+    assert re.search(r"Node 1 leads in term 1\.(?s:.*)\nentry 2 +t1  x=1 +- +-\n", report)
+    pages = sorted((tmp_path / "build" / "scenarios").iterdir())
+    assert re.findall(r"-m webbrowser (\S+)", report) == [page.as_uri() for page in pages]
+    assert len(pages) == 2
+
+
+def test_each_vote_and_a_commit_under_a_later_term_get_a_line():
+    s = Scenario(3)
+    s.elect(1)
+    s.write(1, "x=1")
+    s.lose()
+    s.restart(1)
+    s.elect(1)
+
+    votes = "Node 2 votes for node 1, which now has 2 of 3 votes."
+    assert lines(s).count(votes) == 2 and "Node 1 commits entry 2 (x=1)." in lines(s)
+
+
+def test_a_handover_is_told_as_one():
+    s = Scenario(3)
+    s.elect(1).core.transfer(2)
+    s.work(1)
+    s.deliver_all()
+
+    assert "Node 2 stands for election in term 2 as node 1 hands over" in "".join(lines(s))
+
+
+def test_a_client_that_asks_the_other_side_again_is_told():
+    told = []
+    feed = Feed(3, lambda node, line, topic: told.append(line))
+    for node in 1, 2:
+        feed.take(["s", 0, node, {"role": "leader", "term": node, "commit": 4}])
+    feed.take(["e", 0, 5, 1, "put lamp blue", 3, 7])
+    feed.take(["e", 0, 6, 2, "put lamp blue", 3, 8])
+    assert not told
+
+    feed.take(["e", 0, 7, 2, "put lamp blue", 3, 7])
+
+    assert "no reply from node 1, and asks node 2 again: entry 7 (put lamp blue)" in told[0]
+
+
+def test_a_long_run_keeps_its_end(monkeypatch):
+    monkeypatch.setattr(recording, "MAX_RECORDS", 200)
+    s = Scenario(3)
+    s.elect(1)
+    s.run(2000)
+    s.crash(2)
+
+    assert len(s.recording.records()) < 450
+    assert re.search("leader, term 1 +down, term 1", as_text(s.recording.records()))
+
+
+@pytest.mark.parametrize("scene", scenes.SCENES.values())
+def test_each_caption_ends_with_an_assertion_on_the_nodes(scene):
+    steps = [ast.unparse(one) for one in ast.parse(inspect.getsource(scene)).body[0].body]
+    ends = [i - 1 for i, step in enumerate(steps) if step.startswith("s.say(")]
+
+    assert ends[0] == -1 and all(steps[i].startswith("assert ") for i in ends)
+
+
+def test_the_manual_shows_a_tested_scenario_and_each_point_has_a_scene_and_a_test():
+    page = (MANUAL_FOLDER / "raft.md").read_text("utf-8")
+    rows = re.findall(r"\| \*([^*|]+)\* \|.*\| `(test_\w+)` \|", page)
+    files = (FIRMWARE.parent / "tests").glob("[fh]*/*/test_*.py")
+    tests = "".join(file.read_text("utf-8") for file in files)
+
+    assert len(rows) >= 14 and {scene for scene, _ in rows} <= {*scenes.SCENES}
+    assert [test for _, test in rows if f"def {test}(" not in tests] == []
+    assert tests.count(re.search(r"def test_a_split_vote\(\)[^`]*", page)[0]) == 1
