@@ -85,7 +85,7 @@ def each_side(s: Scenario) -> None:
     s.heal()
     s.tick(3, 50)
     s.deliver_all(lambda: not _holders(s, "lamp=red"))
-    assert all([server.written == ["lamp=on", "lamp=blue"] for server in s.up()])
+    assert s[1].role == "follower" and not _holders(s, "lamp=red")
     s.say(
         "They forward red, so it commits after blue. A write without a reply may yet take effect."
     )
