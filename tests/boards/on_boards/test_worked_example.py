@@ -117,7 +117,7 @@ def site(tmp_path):
 def test_the_greenhouse_waters_without_its_sensor_a_board_and_the_router(site):
     # given the card, on which the watering is turned on while the soil is wet
     site.until_shown("Soil", "wet")
-    site.until_shown("Result", "done")
+    site.until_shown("Result", "skipped")
     site.until_shown("Every min", "720")
     ids = {
         f"{config['p']}.{device['dev']['name']} {config['name']}".lower().replace(" ", "_")

@@ -22,3 +22,12 @@ def test_it_waters_with_the_settings_that_the_page_names() -> None:
         project.set("settings/every_min", 1)
 
         project.wait_for(lambda: project.driving(26))
+
+
+def test_it_skips_with_the_reason_while_it_is_disabled() -> None:
+    with Project(SHIPPED) as project:
+        project.run(20)
+
+        (run,) = project._client.job_history("pump")
+
+    assert (run.result, run.reason) == ("skipped", "watering isn't enabled")
