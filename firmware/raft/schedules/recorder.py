@@ -100,6 +100,8 @@ def _note_run(entries: memoryview, record: "Record", run: "Run | None", times: t
     if is_new:
         is_known = bool(run) and seconds < ALL_DONE_S or not record.board
         utc, stamp = [max(0, time - seconds) * is_known for time in times]
+        # Both terms are rounded, and the first is up to a second old. No run starts early.
+        utc = utc and max(utc, record.due)
     if run:
         seconds = max(0, seconds - (run.lost_ms + 500) // 1000)
     code = RESULTS.index(record.result)

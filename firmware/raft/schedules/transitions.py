@@ -66,6 +66,8 @@ async def finish_run(schedule: "Schedule", run: "Run") -> None:
     job = schedule.job
     if run.result == "cut":
         job.node.events("run_cut", name=schedule.name, number=run.number, reason=run.shortfall)
+    if "stopped" in (run.result, schedule.record.result):  # Any writer may have recorded that.
+        job.node.events("run_ended", name=schedule.name, number=run.number, result="stopped")
     await report(schedule, schedule.record)
     if run.result == "done" and job.holds[SERIES_S]:
         await job.clear_hold(SERIES_S)
@@ -82,7 +84,8 @@ async def finish_run(schedule: "Schedule", run: "Run") -> None:
 def announce(schedule: "Schedule", old: "Record", record: "Record") -> None:
     """Report by events what this board has changed in the record."""
     events = schedule.job.node.events
-    if old.result == "running" != record.result:
+    is_own_stop = record.result == "stopped" and schedule.view.run  # `finish_run` reports it
+    if old.result == "running" != record.result and not is_own_stop:
         events("run_ended", name=schedule.name, number=old.number, result=record.result)
     if record.missed > old.missed:
         events("run_missed", name=schedule.name, count=record.missed - old.missed)
