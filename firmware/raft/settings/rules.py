@@ -72,7 +72,10 @@ def allowed(row) -> str:
         ).strip()
     if type_ == "choice":
         return "one of " + ", ".join(map(str, row[OPTIONS]))
+    if type_ == TIMES:
+        return "times from 00:00 to 23:59, like 06:00, 18:30 (up to %d characters)" % row[MAX]
+    if type_ == DAYS:
+        return "days of the week, like mon,thu"
     if row[MAX]:
-        like = ", like 06:00, 18:30" if type_ == TIMES else ", like mon,thu" * (type_ == DAYS)
-        return "one line of at most %d characters%s" % (row[MAX], like)
+        return "one line of at most %d characters" % row[MAX]
     return "true or false" if type_ == "switch" else "a time from 00:00 to 23:59"

@@ -31,3 +31,10 @@ def test_declarations_of_both_versions_are_read_and_shown_as_texts(type_):
 
     assert settings.page_in(json.dumps([1, row]).encode(), settings._row) == (1, [row])
     assert settings.Declaration(row, ()).fields["type"] == "text"
+
+
+def test_a_time_that_does_not_exist_is_refused_as_a_time():
+    row = "at", "text:at", "06:00, 18:00", None, 60, None, None
+
+    with pytest.raises(ValueError, match="must be times from 00:00 to 23:59"):
+        settings.setting_entry.entered(row, "25:00")
