@@ -5,6 +5,8 @@ The last stage frees all these functions, so list a new one in raft/loader.py.
 
 import sys
 
+import machine
+
 from board.memory.heap import collections
 from board.radio.health import Health
 from board.record import FAILURE_FILE
@@ -93,6 +95,10 @@ def _start_parts(board: "Board", node: "Node") -> list:
     node.about["deployed"] = board.config.get("deployed", "")
     if "source" in board.config:
         node.about["source"] = board.config["source"]
+    # Older chips name a watchdog when the power comes, and `cause` has a real one.
+    is_power_on = machine.reset_cause() in (machine.PWRON_RESET, machine.WDT_RESET)
+    if cause := lives.facts.get("healed", lives.cause) or is_power_on and "power":
+        node.about["started_by"] = cause
     if board.gone_back:
         node.about["gone_back"] = board.gone_back
     if lives.trial:

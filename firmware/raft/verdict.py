@@ -27,7 +27,8 @@ The thresholds, some of which each board applies as it makes its status:
   next change have one cause, so it may count both. Old changes expire, so rare overruns are
   reported only for a while each. The holds store each change by expiry, and a report with over a
   minute left, so both outlast restarts. Other changes aren't stored, or deployments would add up to
-  a report.
+  a report. It names the boards that a power cut or a fault has restarted in that time, unless the
+  job has gone on changing boards for over two minutes after the last of them.
 - A job counts only while a board that answers has it in its app. A board is no spare for it if it
   has failed, has given way, lacks proof, has a task that has `ended`, or lacks the function or an
   output that another board has. While a board is `busy` or `incomplete`, no spare is promised.
@@ -95,6 +96,9 @@ PHRASES = {
 }
 _RELAY_FAULTS = "no_proof", "stuck"
 START_MS = 60000  # in which a board that has started may lack an input that the others have
+COUNTED_MS = 780000  # for which a change of holders can count (locks/hold_format.py)
+REJOIN_MS = 120000  # after a start, in which its job may still change boards because of that
+_CAUSES = {"power": "a power cut", "brown_out": "low voltage", "watchdog": "its watchdog"}
 
 
 def member_ids(members) -> list:
@@ -138,7 +142,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
         # No job is known to run then, so the jobs' own problems would add nothing.
         is_led = leader or any([one.leader and one.leader not in summaries for one in everyone])
         fault = "no_majority" if voting < needed else "slow" if is_led else "no_leader"
-        return _verdict(0, [("cluster", fault)] + problems, {}, lacks)
+        return _verdict(0, [("cluster", fault)] + problems, {}, lacks, "")
     if last + 1 >= LAST_INDEX:
         problems.append(("cluster", "last_index"))
     for name in sorted({name for one in summaries.values() for name in one.misfits}):
@@ -154,11 +158,29 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
     problems = _with_failed_loads(problems, lacks, everyone, runs)
     problems += _job_problems(everyone, runs, has_unseen, stops)
     problems += _app_problems(sound, "time" in [problem[1] for problem in problems])
-    spare = 0 if has_unseen else min(fit - needed, _fewest_able(everyone, sound) - 1)
-    verdict = _verdict(max(0, spare), problems, stops, lacks)
+    able, work = _fewest_able(everyone, sound)
+    spare = 0 if has_unseen else min(fit - needed, able - 1)
+    verdict = _verdict(max(0, spare), problems, stops, lacks, restarts(summaries))
+    if not (problems or spare > 0):
+        why = "No other board can " + work if fit > needed else "A majority needs every voter"
+        verdict["text"] += " %s." % why
     if MAY_ADD_MACHINE:
         verdict["text"] += _uncompared(summaries)
     return verdict
+
+
+def restarts(summaries: dict) -> str:
+    """The restarts that explain why a job is unstable, as in "board 2 by a power cut"; or ""."""
+    found, since_ms = [], COUNTED_MS
+    for board in sorted(summaries):
+        one = summaries[board]
+        if one.started_by and one.uptime_ms < COUNTED_MS:
+            found.append("board %d by %s" % (board, _CAUSES.get(one.started_by, "a fault")))
+            since_ms = min(since_ms, one.uptime_ms)
+    for one in summaries.values():
+        if one.calm_ms is not None and one.calm_ms < since_ms - REJOIN_MS:
+            return ""
+    return ", ".join(found)
 
 
 def _board_problems(board: str, one: "Summary") -> list:
@@ -229,17 +251,19 @@ def _non_members(ids: list, listed, summaries: dict) -> list:
     return [("node %d" % board, types[board]) for board in sorted(types) if board not in ids]
 
 
-def _fewest_able(everyone: list, sound: list) -> int:
-    """The number of boards that can serve the job or the reading that has the fewest."""
+def _fewest_able(everyone: list, sound: list) -> tuple:
+    """For the job or the reading that the fewest boards can serve: their number, and that work."""
     able = [one for _, one in sound if not (one.app_fault or one.ended)]
-    fewest = len(able)
+    fewest = len(able), "run the app"
     for one in everyone:
         for name in one.uses:
             if (name, "differs") in one.sensors:  # The wrong sensor may be the next to take over.
-                return 0
-            fewest = min(fewest, sum([(name, "ok") in other.sensors for other in able]))
+                return 0, "measure reading " + name
+            count = sum([(name, "ok") in other.sensors for other in able])
+            fewest = min(fewest, (count, "measure reading " + name))
         for job in one.jobs:
-            fewest = min(fewest, sum([_can_take(other, job) for other in able]))
+            count = sum([_can_take(other, job) for other in able])
+            fewest = min(fewest, (count, "do job " + job[0]))
     return fewest
 
 
@@ -352,7 +376,9 @@ def _job_fault(jobs: list, has_unseen: bool, result: str, problem: str) -> str:
     return result if result in PHRASES else ""
 
 
-def _sentence(who: str, what: str, stops: dict, lacks: list) -> str:
+def _sentence(who: str, what: str, stops: dict, lacks: list, restarted: str) -> str:
+    if what == "unstable" and restarted:
+        return "%s was interrupted by restarts (%s)" % (who, restarted)
     for subject, _, pins in lacks:
         if (subject, "no_proof") == (who, what) and pins:
             return "%s %s (pin %s)" % (who, PHRASES[what], " or ".join(pins))
@@ -362,11 +388,11 @@ def _sentence(who: str, what: str, stops: dict, lacks: list) -> str:
     return "%s %s (`raftctl jobs --unpause %s` ends that)" % (who, phrase, who[4:])
 
 
-def _verdict(spare: int, problems: list, stops: dict, lacks: list) -> dict:
-    """stops: by job, the pin whose overruns have stopped it."""
+def _verdict(spare: int, problems: list, stops: dict, lacks: list, restarted: str) -> dict:
+    """stops: by job, the pin whose overruns have stopped it. restarted: see `restarts`."""
     text = "Healthy."
     if problems:
-        sentences = [_sentence(who, what, stops, lacks) for who, what in problems]
+        sentences = [_sentence(who, what, stops, lacks, restarted) for who, what in problems]
         text = "Not healthy: %s." % "; ".join(sentences)
     if not problems or problems[0][0] != "cluster":
         text += " The cluster survives %s more failure%s." % (spare or "no", "s" * (spare != 1))

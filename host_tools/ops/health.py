@@ -10,7 +10,7 @@ from host_tools.client.overview import foreign_of, fullest, members_of, rightful
 from host_tools.client.status import Status, Statuses
 from host_tools.device import app_failures
 from host_tools.ops import foundings, jobs, majority, verdict
-from host_tools.ops.problems import REMEDIES, Trouble, problem
+from host_tools.ops.problems import REMEDIES, RESTARTS_REMEDY, Trouble, problem
 from host_tools.ops.script_advice import adapted
 from host_tools.ops.survey import Survey
 from host_tools.raftlib import Store, limits
@@ -28,7 +28,10 @@ def troubles(survey: Survey) -> list[Trouble]:
     found = [*_members(survey), *_store(survey), *_apps(survey)]
     explained = {(one.where, one.type) for one in found}
     for where, type_ in survey.verdict.problems:
-        if (where, type_) not in explained:
+        if type_ == "unstable" and (restarts := verdict.restarts(survey.boards)):
+            what = f"was interrupted by restarts ({restarts})"
+            found.append(Trouble(where, what, RESTARTS_REMEDY, type_, " "))
+        elif (where, type_) not in explained:
             found.append(problem(where, type_, board=_board_of(survey, where, type_)))
     return [adapted(one, survey.nodes) for one in found]
 

@@ -10,6 +10,10 @@ DAMAGE_MANUAL = 'see "When the flash is damaged" in `raftctl manual members`'
 LOG_MANUAL = 'see "A wrong or empty log" in `raftctl manual members`'
 MACHINE_MANUAL = "(`raftctl manual library state-machines`)"
 TIME_REMEDY = "`raftctl time --set`, or name a working SNTP server in [clock] of cluster.toml"
+RESTARTS_REMEDY = (
+    "check those boards' power supplies, and `raftctl logs` after a fault; this report ends a few "
+    "minutes after the last restart"
+)
 PHRASES = verdict.PHRASES
 
 # By subject and type. The table in manual/raftctl.md is generated from this one.

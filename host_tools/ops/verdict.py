@@ -62,6 +62,11 @@ def judge(
     return Verdict(**found)
 
 
+def restarts(boards: Statuses) -> str:
+    """The restarts that explain why a job is unstable; empty if none do."""
+    return rules.restarts({board: status.summary for board, status in boards.items()})
+
+
 def outage(voters: Collection[int], able: Collection[int], leader: int) -> str:
     """The verdict on boards that were probed by cable: "no_majority", "no_leader" or "".
 

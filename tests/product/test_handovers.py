@@ -3,6 +3,7 @@
 import pytest
 
 from host_tools.client import NotCommitted
+from host_tools.ops import verdict
 from host_tools.simulation import pins
 from tests.product.scenes import SIX, running, said, until
 
@@ -240,6 +241,8 @@ def test_power_cuts_add_up_across_restarts_and_one_is_forgotten(tmp_path, is_bla
         for _ in range(6):
             cut()
         assert troubles(pump) == {"unstable"}
+        text = verdict.judge(call(pump, "statuses"), {}, [], {}).text
+        assert "job pump was interrupted by restarts (board 1 by a power cut" in text
 
 
 def test_the_length_of_a_parallel_run_that_was_cut_is_unknown(tmp_path):

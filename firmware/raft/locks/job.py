@@ -89,7 +89,7 @@ class Job:
     new_row: tuple = ()  # (row, pause) from board/app/limited.py, until holds.py has stored them
     skipped_ms = 0  # that a simulation has jumped over
     _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire
-    unstable_until = 0
+    unstable_until = changed_ms = 0  # the latter is the uptime at the last `note_change`
     took_expired = 0  # 1 from taking a lock that wasn't released until holds.py counts that
 
     def __init__(self, node: "Node", key: bytes) -> None:
@@ -108,7 +108,7 @@ class Job:
 
     def note_change(self) -> None:
         """The lock has changed hands, and not by a turn."""
-        now = self.node.events.uptime()
+        now = self.changed_ms = self.node.events.uptime()
         self.unstable_until = max(self.unstable_until, now) + CHANGE_MS
         if self.is_unstable(now):
             self.review_at_s = 1  # holds.py limits the count, and stores it.

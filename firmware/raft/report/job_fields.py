@@ -15,6 +15,11 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
             troubles.append((key.decode(), "overrun %d" % job.overrun_pin))
     if troubles:
         found["troubles"] = troubles
+    changes = [
+        job.changed_ms - 1000 * job.ttl_s for job in jobs.values() if job.is_unstable(now_ms)
+    ]
+    if changes and max(changes) > 0:
+        found["calm_ms"] = now_ms - max(changes)
     active = {key.decode(): _activity(jobs[key]) for key in jobs if jobs[key].state == "running"}
     if active:
         found["active"] = active
@@ -45,12 +50,19 @@ def _activity(job) -> list:
 
 
 def _entry(job, now_ms: int) -> list:
-    of_schedule = [job.schedule.due_s, job.schedule.record.paused_s] if job.schedule else []
+    of_schedule = _of_schedule(job.schedule) if job.schedule else []
     # A run's failure belongs to its schedule, and leaves its shared lock without a pause.
     is_of_run = job.sharers and not job.pause_s
     if job.state == "failed" and (is_of_run or now_ms - job.failed_ms > FAILED_MS):
         return ["waiting", 0, ""] + of_schedule
     return [job.state, job.pause_s, job.reason] + of_schedule
+
+
+def _of_schedule(schedule) -> list:
+    """[the seconds until its next run, of its pause, since its run started here or else None]"""
+    run = schedule.view.run
+    run_s = run.seconds() - run.done_s if run and not run.result else None
+    return [schedule.due_s, schedule.record.paused_s, run_s]
 
 
 def _trouble(job, now_ms: int) -> str:

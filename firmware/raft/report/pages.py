@@ -12,6 +12,8 @@ The manual explains the fields that scripts may want. These are for the tools:
   it is the same on boards that have options of their own.
 - locks: those of `jobs` for which the board has no job function, but only an output or a lock.
 - stops: the pins whose second overrun in a row stops their job.
+- started_by: "power", or the fault that has restarted the board; absent after an ordered restart.
+- calm_ms: since the holder of an unstable job last failed, if this board has seen that.
 - library: a script runs this node, so remedies name its output and its log's folder.
 - foreign_heard: the node hears one of another founding.
 """
@@ -29,7 +31,7 @@ ORDER = (
     " left_out unshown readings no_values failing troubles doubted idf_taken ",
     " settings outputs jobs clock last_failure idf_free idf_min healed channel espnow retry_s ",
     " blocked blocked_ms gc_ms gc repaired state_version long_values active silent hosts ",
-    " sensors uses locks ended source stops ",
+    " sensors uses locks ended source stops started_by calm_ms ",
 )
 # These grow with the app, so a later page may end in the middle of one.
 DIVISIBLE = (

@@ -31,6 +31,9 @@ class Summary:
     has_time: "bool | None" = None  # None if it needs no time of day
     refused: "Sequence[int]" = ()  # the nodes of another founding, while it hears any of them
     uptime_ms = 0
+    # report/pages.py describes these two.
+    calm_ms: "int | None" = None
+    started_by = ""
     checksum: "Sequence[int]" = ()
     machines: "Sequence" = ()  # the applied index, and then that field of the status
     uncompared: "Sequence[str]" = ()  # the state machines that give no checksum
@@ -96,6 +99,10 @@ def summary(status: "Mapping") -> Summary:
     one.misfits, one.doubted = status.get("settings", ())[1:], status.get("doubted", ())[:2]
     one.uptime_ms, one.checksum = status.get("uptime_ms", 0), status.get("checksum", ())
     one.sensors = sorted(status.get("sensors", {}).items())
+    if "calm_ms" in status:
+        one.calm_ms = status["calm_ms"]
+    if "started_by" in status:
+        one.started_by = status["started_by"]
     if "ended" in status:
         one.ended = status["ended"]
     if status.get("deployed") and "trial" not in status:

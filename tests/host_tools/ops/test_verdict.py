@@ -102,6 +102,41 @@ def test_a_spare_has_the_function_the_relay_and_the_sensor(lack):
     assert verdict.judge(statuses(ABLE, {}, {}), {21: client}, [21], {}).spare == (not lack)
 
 
+@pytest.mark.parametrize(
+    ("nodes", "reason"),
+    [
+        ([ABLE, ABLE], "A majority needs every voter."),
+        ([ABLE, ABLE | {"outputs": []}, {}], "No other board can do job heat."),
+        ([ABLE, ABLE | {"sensors": {}}, {}], "No other board can measure reading air."),
+    ],
+)
+def test_healthy_without_a_spare_says_why(nodes, reason):
+    found = verdict.judge(statuses(*nodes), {}, [], {})
+
+    assert found.text == f"Healthy. The cluster survives no more failures. {reason}"
+
+
+@pytest.mark.parametrize(
+    ("restarted", "words"),
+    [
+        ({"started_by": "power"}, "was interrupted by restarts (board 2 by a power cut)"),
+        ({"started_by": "brown_out"}, "was interrupted by restarts (board 2 by low voltage)"),
+        ({"started_by": "panic"}, "was interrupted by restarts (board 2 by a fault)"),
+        ({}, "keeps changing boards"),
+        ({"started_by": "power", "uptime_ms": 300_000}, "keeps changing boards"),
+    ],
+)
+def test_restarts_are_named_if_they_explain_an_unstable_job(restarted, words):
+    holder = {"jobs": {"pump": HOLDS}, "troubles": [["pump", "unstable"]], "calm_ms": 50_000}
+    old = {"started_by": "power", "uptime_ms": 10**8}
+
+    found = verdict.judge(
+        statuses(holder | old, {"uptime_ms": 40_000} | restarted, old), {}, [], {}
+    )
+
+    assert found.problems == [("job pump", "unstable")] and f"job pump {words}." in found.text
+
+
 def test_a_spare_needs_the_shared_pump_on_the_same_board():
     broken = [ABLE | {"troubles": [[name, "no_proof"]]} for name in ("heat", "pump")]
 
