@@ -10,7 +10,7 @@ from host_tools.bridge import discovery, values
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
 from host_tools.client import Job
 from host_tools.client.readings import Reading
-from host_tools.client.status import Statuses
+from host_tools.client.status import Statuses, parsed
 from host_tools.config.bridge_settings import MAX_TEXT
 from host_tools.ops import client_boards, survey, verdict
 
@@ -41,21 +41,27 @@ class Health:
         self._next_runs: dict[str, int] = {}
 
     async def update(self, nodes: Statuses) -> bool:
-        """Judge a round of statuses. Returns whether that has found a new problem."""
-        steps = survey.steps(self._client._asks, nodes, await self._client_statuses(), True)
-        surveyed = await self._client._run(steps)
+        """Judge a round of statuses. Returns whether the next should follow soon."""
+        surveyed = await self._survey(nodes)
+        if any(job.is_interrupted and job.last_board in surveyed.boards for job in surveyed.jobs):
+            # The run may have started after that board's status.
+            surveyed = await self._survey(parsed(await self._client.statuses(nodes)))
         found, self.boards = surveyed.verdict, surveyed.boards
         if surveyed.readings is not None:
             self.readings = surveyed.readings
         elif self.readings:
             self.readings = [replace(one, value=None) for one in self.readings]
         is_absent = any(type_ in HIDING_JOBS for _, type_ in found.problems)
-        holders = surveyed.busy_holders
-        jobs = [replace(job, holder=holders.get(job.name, job.holder)) for job in surveyed.jobs]
+        jobs = surveyed.held_jobs
         self._note_jobs(jobs, bool(surveyed.leader) and not is_absent)
         is_new, self._verdict = found != self._verdict, found
         self._describe(found)
-        return is_new and not found.healthy
+        awaits_takeover = any(job.is_interrupted and job.boards for job in jobs)
+        return is_new and not found.healthy or awaits_takeover
+
+    async def _survey(self, nodes: Statuses) -> survey.Survey:
+        steps = survey.steps(self._client._asks, nodes, await self._client_statuses(), True)
+        return await self._client._run(steps)
 
     def _note_jobs(self, found: list[Job], is_complete: bool) -> None:
         """Keep the entities of a job whose boards are down, or which is being handed over."""
@@ -86,7 +92,7 @@ class Health:
         for job in self._jobs.values():
             shown = {
                 "holder": job.holder,
-                "result": job.result,
+                "result": job.shown_result,
                 "runs": job.runs or None,
                 "last": _timestamp(job.last_utc),
                 "next": _timestamp(self._next_run(job)),

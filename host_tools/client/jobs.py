@@ -55,9 +55,17 @@ def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> dict[int
 
 
 def read(client: Client, seen: Statuses | None = None) -> list[Job]:
-    values = {key: client.get(key) or b"" for key in client.keys(schedules.PREFIX)}
     seen = seen or statuses(client)
-    return [_completed(client, job, seen) for job in schedules.jobs(seen, values)]
+    found = _recorded(client, seen)
+    if any(job.is_interrupted and job.last_board in seen for job in found):
+        seen = statuses(client)  # The run may have started after that board's status.
+        found = _recorded(client, seen)
+    return [_completed(client, job, seen) for job in found]
+
+
+def _recorded(client: Client, seen: Statuses) -> list[Job]:
+    values = {key: client.get(key) or b"" for key in client.keys(schedules.PREFIX)}
+    return schedules.jobs(seen, values)
 
 
 def holder_of(lock: bytes | None) -> int:
@@ -99,6 +107,7 @@ def _completed(client: Client, job: Job, seen: Statuses) -> Job:
         holder = holder_of(lock)
         if holder in client.busy_nodes or holder in seen and not seen[holder].lists_jobs:
             job = replace(job, holder=holder, boards=(*job.boards, holder))
+            job = replace(job, is_interrupted=job.is_interrupted and holder != job.last_board)
         reports = schedules.reports_of(seen, job.name).values()
         is_awaited = any(one.state == "waiting" and not one.reason for one in reports)
         job = replace(job, is_free=is_awaited and schedules.is_free(lock))
@@ -110,8 +119,21 @@ def _completed(client: Client, job: Job, seen: Statuses) -> Job:
 
 
 def runs(client: Client, name: str) -> list[Run]:
+    """Only the holder writes the history, so the last run gets its result from the record."""
     record_of(client, name)
-    return _runs(client, name, True)
+    found = _runs(client, name, True)
+    if found and found[0].result == schedules.RUNNING:
+        found[:1] = [_as_recorded(found[0], job) for job in read(client) if job.name == name]
+    return found
+
+
+def _as_recorded(run: Run, job: Job) -> Run:
+    if run.number != job.runs or job.result == schedules.MISSED:
+        return replace(run, result="unknown")
+    result = job.result or run.result
+    reason = control.USUAL_REASONS.get(result, run.reason)
+    board, is_interrupted = job.last_board, job.is_interrupted
+    return replace(run, result=result, board=board, reason=reason, is_interrupted=is_interrupted)
 
 
 def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:

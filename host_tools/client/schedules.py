@@ -18,6 +18,7 @@ PREFIX = ledger.PREFIX
 NEW, RUNNING, DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED = RESULTS = (
     "new", "running", "done", "cut", "failed", "missed", "skipped", "stopped",
 )  # fmt: skip
+INTERRUPTED = "interrupted"  # shown for RUNNING if the run's board doesn't report the run
 MAX_NUMBER = 1 << 32  # in a record; also keeps its times within what `datetime` takes
 WAITING = "waiting"  # in the place of a problem, though it is none
 LOCK_PAUSED = "paused"  # likewise
@@ -58,6 +59,11 @@ class Job:
     is_free: bool = False  # its lock is free, and a board is ready to take it
     lock_paused_s: int | None = 0  # as `paused_s`, of its shared lock
     last_min_age_s: int | None = None  # see `Run`
+    is_interrupted: bool = False  # `result` is RUNNING, but `last_board` doesn't report the run
+
+    @property
+    def shown_result(self) -> str | None:
+        return INTERRUPTED if self.is_interrupted else self.result
 
     @property
     def skips_next(self) -> bool:
@@ -79,6 +85,7 @@ class Run:
     reason: str  # why it isn't done. It comes from a board: escape it for a terminal
     count: int  # of missed runs; otherwise 1
     min_age_s: int | None = None  # known after an outage too
+    is_interrupted: bool = False  # see `Job`
 
 
 def key_of(name: str) -> bytes:
@@ -155,6 +162,7 @@ def _job(name: str, reports: Mapping[int, JobReport], last: Record | None) -> Jo
     reason = next((report.reason for report in relevant if report.reason), "")
     if not (last and is_schedule):
         return Job(name, is_schedule, tuple(reports), holder, reason)
+    is_reported = last.board in reports and reports[last.board].has_run
     return Job(
         name,
         is_schedule,
@@ -173,4 +181,5 @@ def _job(name: str, reports: Mapping[int, JobReport], last: Record | None) -> Jo
         is_requested=last.is_requested,
         problem=last.problem,
         paused_s=pause_left_s(last.paused_s),
+        is_interrupted=last.result == RUNNING and not is_reported,
     )

@@ -25,10 +25,13 @@ class JobReport:
     is_schedule: bool
     due_s: int | None
     paused_s: int
+    has_run: bool  # whether a run of its schedule is going on there
 
     @classmethod
     def parse(cls, entry: list[Any], trouble: str) -> "JobReport":
         state, retry_s, reason, *schedule = entry
+        # A board of 0.8.0 says only that it holds the lock.
+        has_run = state == "running" and schedule[2:3] != [None]
         return cls(
             state,
             retry_s,
@@ -37,6 +40,7 @@ class JobReport:
             is_schedule=bool(schedule),
             due_s=schedule[0] if schedule else None,
             paused_s=schedule[1] if schedule else 0,
+            has_run=has_run,
         )
 
 

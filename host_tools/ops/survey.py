@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from host_tools.client import Client, ClusterError, Job, operations, readings, schedules, settings
@@ -56,6 +56,17 @@ class Survey:
     @property
     def busy_holders(self) -> dict[str, int]:
         return {name: holder_of(v) for name, v in self.locks.items() if holder_of(v) in self.busy}
+
+    @property
+    def held_jobs(self) -> list[Job]:
+        """As `jobs`, where a busy node that holds a lock is taken to do that job."""
+        holders = self.busy_holders
+        return [
+            replace(job, holder=busy, is_interrupted=job.is_interrupted and busy != job.last_board)
+            if (busy := holders.get(job.name))
+            else job
+            for job in self.jobs
+        ]
 
     @cached_property
     def verdict(self) -> Verdict:

@@ -172,6 +172,51 @@ def test_a_run_that_waits_for_ever_is_a_problem_long_before_the_next_is_due(tmp_
         assert judged(pump).problems == [("job pump", "overdue")]
 
 
+@pytest.mark.parametrize("seed", range(1, 5))
+def test_each_stop_is_reported_once_whoever_records_it(tmp_path, seed):
+    with running(tmp_path, watering("every_s=900", "await run.sleep(60)"), 1, seed=seed) as pump:
+        until(pump, pump.holder)
+        pump.simulation.run(seed / 4)
+
+        command(pump, orders.stop)
+        pump.simulation.run(4)
+
+        (line,) = said(pump, " run_ended ")
+        assert "number=1 result=stopped" in line
+
+
+@pytest.mark.parametrize("seconds", [0.6, 1.6, 2.7])
+@pytest.mark.parametrize("early_s", [20, 20.3, 20.7])
+def test_the_history_has_no_start_before_its_time(tmp_path, seconds, early_s):
+    program = watering("at='6:00'", f"await run.sleep({seconds})")
+    with running(tmp_path, program, 1, date=SIX - early_s) as pump:
+        ended(pump, 1)
+        pump.simulation.run(1)
+
+        assert SIX <= history(pump)[0]["utc"] <= SIX + 1
+
+
+def test_a_run_is_interrupted_until_a_board_reports_it_again(tmp_path):
+    with running(tmp_path, watering("every_s=900, resume=True", "await run.sleep(90)")) as pump:
+
+        def shown():
+            (job,), (run,) = call(pump, "jobs"), call(pump, "job_history", "pump")
+            assert run.is_interrupted == job.is_interrupted
+            return job.shown_result
+
+        first = until(pump, pump.holder)
+        pump.simulation.run(2)
+        assert shown() == "running"
+
+        pump.cut_power(first, 1000)
+        assert call(pump, "jobs")[0].shown_result == "interrupted"
+        pump.simulation.run(2)
+        assert not pump.holder() and shown() == "interrupted"
+
+        until(pump, pump.holder)
+        assert shown() == "running"
+
+
 def test_a_job_that_keeps_losing_its_lock_is_a_problem(tmp_path):
     program = """
     @node.exclusive("pump")
@@ -183,6 +228,9 @@ def test_a_job_that_keeps_losing_its_lock_is_a_problem(tmp_path):
         until(pump, lambda: len(said(pump, "lock_lost")) == 5, 90)
 
         assert pump.boards[0].node.status()["troubles"] == [("pump", "unstable")]
+        pump.simulation.run(120)
+        text = verdict.judge({1: pump.boards[0].node.status()}, {}, [], {}).text
+        assert "job pump keeps changing boards" in text, "its start explains that no more"
 
 
 SHARING = """

@@ -197,7 +197,8 @@ def _print_runs(cluster: Cluster, runs: list[Run]) -> None:
     table.columns[-1].no_wrap = False
     for run in runs:
         lasted = None if run.seconds is None else duration(1000 * run.seconds)
-        result = f"{run.count} {run.result}" if run.count > 1 else run.result
+        result = schedules.INTERRUPTED if run.is_interrupted else run.result
+        result = f"{run.count} {result}" if run.count > 1 else result
         when = _when(cluster, run.utc, run.age_s, run.min_age_s)
         cells = run.number, when, run.board, lasted, result
         why = Text(_safe(reason(run.reason)))
@@ -239,9 +240,8 @@ def _safe(value: object) -> str:
 
 
 def _last(cluster: Cluster, job: Job) -> str:
-    if not job.result:
+    if not (words := job.shown_result):
         return UNTOLD
-    words = job.result
     if job.last_board and job.result != schedules.MISSED:
         words += f" on board {job.last_board}"
     when = _when(cluster, job.last_start_utc or job.last_utc, job.last_age_s, job.last_min_age_s)
@@ -266,6 +266,11 @@ def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
         yield (
             "no board reports it: `raftctl status` shows boards that are off or without their app; "
             f"if no app has it any more, delete the key {key}"
+        )
+    elif job.is_interrupted:
+        yield (
+            f"board {job.last_board} has started run {job.runs}, but doesn't report it{why}: the "
+            "next holder resumes it, or records it as cut"
         )
     elif not (job.holder or job.is_free or job.skips_next and not job.is_schedule):
         yield f"no board reports holding it{why}: see `raftctl status`"
