@@ -195,8 +195,11 @@ class JobControl:
         """
     async def run(self, on: int = 0) -> None:
         """Request a run on the board with that id, or on any. Raises ClusterError or ValueError."""
-    async def stop(self) -> None:
-        """End what is running, waiting or due. Raises ClusterError or ValueError."""
+    async def stop(self) -> bool:
+        """End what is running, waiting or due, and return whether a run was going on.
+
+        Raises ClusterError or ValueError.
+        """
     async def pause(self, seconds: int | None = None) -> None:
         """Stop the job for that long, or until `unpause`. Raises ClusterError or ValueError."""
     async def unpause(self) -> None:

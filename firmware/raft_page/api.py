@@ -5,11 +5,13 @@ An action comes with a name and a value (manual/protocol.md), and gets these row
 - board: ["board", id, role, leader, [[pin, lock, is on]], jobs, hosts]; the last two are as in a
   status.
 - state, with the age that the verdict may have, 5 to 30 s:
-  ["cluster", name, age of the data, [[id, host, port]]], the `board` row, ["verdict", health, age],
-  each ["setting", declaration, value] and ["reading", declaration, value], ["job", name, state] for
-  a schedule, and ["exclusive", name, state] for another job.
+  ["cluster", name, age of the data, [[id, host, port]], time zone], the `board` row,
+  ["verdict", health, age], each ["setting", declaration, value] and
+  ["reading", declaration, value], ["job", name, state] for a schedule, and
+  ["exclusive", name, state] for another job.
 - history, of a schedule: ["run", run] for each.
 - set, run, stop, pause, unpause: ["committed"], ["refused", reason] or ["unknown", reason].
+  A stop that has ended a run gets ["committed", true].
 
 In the `cluster` row, a client board's entry ends with "client". The age of the data is 0 while it
 is normal for the cluster's timeouts. Otherwise the jobs' rows are left out. A read that fails ends
@@ -19,8 +21,8 @@ At /signed, a `board` row ends with the status's `active`, or null. For each job
 holds, that has [whether an output is on, the seconds left of the run's sleep]. A board without an
 app adds a `peer` row of the same form for each node.
 
-The page reads its board every 3 s while it is visible. `raftctl view` sends the same rows over a
-WebSocket.
+The page reads its board every 3 s while it is visible. `raftctl view` sends such rows over a
+WebSocket (host_tools/ui/web/owner.py).
 """
 
 from machine import Pin
@@ -38,8 +40,8 @@ HAS_READINGS = True
 
 
 class Api:
-    """config: `boards`, with [id, host, the port of its page or 0] of each; and `current_s`, an age
-    that the local copy doesn't reach while there is a leader.
+    """config: `boards`, with [id, host, the port of its page or 0] of each; `current_s`, an age
+    that the local copy doesn't reach while there is a leader; and `zone`, the cluster's or "".
     """
 
     def __init__(self, node, config: dict) -> None:
@@ -68,8 +70,8 @@ class Api:
                 for run in await self._control(action, name).history():
                     await emit(["run", run])
             else:
-                await self._change(action, name, value)
-                await emit(["committed"])
+                was_running = await self._change(action, name, value)
+                await emit(["committed", True] if was_running else ["committed"])
         except (ValueError, NotCommitted) as e:
             await emit(["refused", str(e)])
         except ClusterError as e:
@@ -97,7 +99,7 @@ class Api:
             age_s = 0
         if age_s < self._config["current_s"]:
             age_s = 0
-        await emit(["cluster", node.cluster, age_s, self._config["boards"]])
+        await emit(["cluster", node.cluster, age_s, self._config["boards"], self._config["zone"]])
         await emit(self._board_row())
         if not HAS_OWN_APP:
             for row in self._app.peer_rows():

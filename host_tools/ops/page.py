@@ -58,6 +58,7 @@ def config(described: Cluster, member: Member, secrets: Secrets, entry: str) -> 
         "key_salt": key_salt,
         "key": proof_key(password(described, secrets), key_salt),
         "current_s": _current_s(described, member),
+        "zone": described.clock.timezone,
         "names": " ".join(sorted(names)),
         "ports": " ".join(map(str, sorted(set(ports.values())))),
         "boards": [_entry(one, ports.get(one.id, 0) * (one in boards)) for one in awake],

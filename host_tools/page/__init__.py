@@ -8,7 +8,10 @@ from pathlib import Path
 
 PARTS = Path(__file__).resolve().parent / "parts"
 # Each imports only earlier ones.
-MODULES = "dom", "words", "phrases", "jobs", "readings", "settings", "boards", "app"
+MODULES = (
+    "dom", "words", "phrases", "reports", "outcome", "runs", "history", "jobs", "readings",
+    "settings", "boards", "verdict", "app",
+)  # fmt: skip
 IMPORT = re.compile(r"^import .*;$|^export ", re.M)
 COMMENT = re.compile(r"^ *//.*|/\*\*(?s:.*?)\*/", re.M)  # a whole line, or JSDoc
 

@@ -51,13 +51,17 @@ async def send_request(handle: "Control", board: int) -> None:
     await _change_record(handle, began, request_run, board, paused_s)
 
 
-async def send_order(handle: "Control", pause_s: "int | None") -> None:
-    """pause_s: see `order_holds`. The pause of a lock also stops each schedule that shares it."""
-    await _store_order(handle, pause_s, False)
+async def send_order(handle: "Control", pause_s: "int | None") -> bool:
+    """pause_s: see `order_holds`. The pause of a lock also stops each schedule that shares it.
+
+    Returns whether a run was going on.
+    """
+    was_running = await _store_order(handle, pause_s, False)
     for name in await _names(handle) if pause_s else ():
         shared_id = (await _holds(handle, name))[LOCK_ID]
         if shared_id and shared_id == _id_of(handle.key):
             await _store_order(type(handle)(handle.node, name), None, True)
+    return was_running
 
 
 def _id_of(name: bytes) -> int:
@@ -84,7 +88,7 @@ async def _names(handle: "Control") -> list:
     return [key[len(prefix) :] for key in keys]
 
 
-async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool) -> None:
+async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool) -> bool:
     from raft.schedules.control import order_holds, order_record
 
     began, key = await handle.node.client().opened(), hold_key(handle.key)
@@ -98,7 +102,7 @@ async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool)
         if await _swap_holds(handle, began, value, holds, record.is_stored):
             if record.is_stored:
                 await _change_record(handle, began, order_record, holds, pause_s)
-            return
+            return record.result == "running"
     raise NotCommitted(CONTENDED)
 
 

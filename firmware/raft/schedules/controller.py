@@ -57,8 +57,9 @@ class Control:
 
         await send_request(self, on)
 
-    async def stop(self) -> None:
-        await self._order(None)
+    async def stop(self) -> bool:
+        """Returns whether a run was going on."""
+        return await self._order(None)
 
     async def pause(self, seconds: "int | None" = None) -> None:
         from raft.schedules.control import pause_length
@@ -68,7 +69,7 @@ class Control:
     async def unpause(self) -> None:
         await self._order(0)
 
-    def _order(self, pause_s: "int | None") -> "Awaitable[None]":
+    def _order(self, pause_s: "int | None") -> "Awaitable[bool]":
         from raft.schedules.commands import send_order
 
         return send_order(self, pause_s)

@@ -1,35 +1,45 @@
-// Keeps the page current, and sends changes. raft_page/api.py describes the rows.
+// Polls the boards, draws all parts of the page from one picture, and sends changes.
+// raft_page/api.py describes the rows.
 
 import { boardLine } from "./boards.js";
 import { at, setChildren, setText } from "./dom.js";
 import { JobCard } from "./jobs.js";
-import { labelOf, refusalText, verdictText } from "./phrases.js";
+import { isOutage, labelOf, refusalText } from "./phrases.js";
 import { readingLine } from "./readings.js";
+import { noteReports, reportedBoards } from "./reports.js";
 import { SettingRow } from "./settings.js";
-import { duration } from "./words.js";
+import { Verdict } from "./verdict.js";
+import { duration, setZone } from "./words.js";
 
 /**
- * @typedef {any[][]} Rows
- * @typedef {{ id: number, role: string, isSilent: boolean, outputs: any[][], jobs: Map<string, any[]>,
- *   active: Map<string, any[]> }} Board
+ * @typedef {import("./reports.js").Rows} Rows
  * @typedef {object} Source Its promises are rejected if no reply comes, or with a Refusal.
  * @property {(verdictS: number) => Promise<Rows>} read verdictS: the age that a verdict may have
+ * @property {(periodMs: number) => void} refresh requests the boards' reports that are older
  * @property {(action: string, name: string, value: string) => Promise<Rows>} request
+ * @typedef {object} Picture
+ * @property {import("./reports.js").Board[]} boards
+ * @property {boolean} isCurrent whether the stored values have just been read through a leader
+ * @property {number} readAt when they last were
+ * @typedef {{ isSchedule: boolean, state: any, at: number }} Job state: the last known; at: its time
  * @typedef {Pick<App, "change" | "history">} Actions
  */
 
-export const CURRENT_S = 5; // GRACE_S of ops/page.py
+const CURRENT_S = 5; // GRACE_S of ops/page.py
 const POLL_MS = 3000;
-const HURRIED_MS = 1000; // while a change is taking effect, or a verdict is awaited
+const HURRIED_MS = 1000; // while a change is taking effect, or something is in doubt
 const HURRY_MS = 5000;
-const STALE_MS = 10000;
-const COMMITTED_MS = 15000; // for which that outcome is shown
-const HEALTHY_S = 30, UNHEALTHY_S = 10; // between two verdicts
+const STALE_MS = 7000; // after the last reply
 const NEVER_S = 1000000;
-const UNKNOWN = "No reply: the change may have taken effect, or may yet. Check before you repeat it";
 
 /** @param {Rows} rows @param {string} type @returns {Rows} without their first field */
 export const rowsOf = (rows, type) => rows.filter((row) => row[0] === type).map((row) => row.slice(1));
+
+/** Why a reply is missing or incomplete, if a board has said so. @param {Rows} rows @returns {string} */
+const refusalIn = (rows) => rows.find(([type]) => type === "refused" || type === "unknown")?.[1] ?? "";
+
+/** Whether that reply to `state` was read through a leader. @param {Rows} rows */
+export const isCurrentState = (rows) => rowsOf(rows, "cluster")[0]?.[1] < CURRENT_S && !refusalIn(rows);
 
 export class Refusal extends Error {
   /** @param {number} status @param {string} text */
@@ -43,17 +53,22 @@ export class App {
   /** @param {Source} source */
   constructor(source) {
     this.source = source;
+    this.verdict = new Verdict();
     /** @type {Map<string, JobCard>} */
     this.cards = new Map();
-    /** @type {Map<string, SettingRow>} */
-    this.settings = new Map();
-    /** @type {Map<string, boolean>} whether each job is a schedule */
+    /** @type {Map<string, Job>} */
     this.jobs = new Map();
-    this.refusal = ""; // why the latest reply is missing or incomplete, if a board has said so
-    this.picture = ""; // all that shows here of what a verdict depends on
-    this.changedAt = this.readAt = this.sentAt = this.polledAt = this.ageS = 0;
-    this.isPolling = this.isOn = this.isHealthy = this.hasVerdict = this.hasFailed = this.hasLeader = false;
+    /** @type {Map<string, SettingRow>} by declaration */
+    this.settings = new Map();
+    /** @type {Rows} */
+    this.readings = [];
+    /** @type {number[]} of the boards that the verdict leaves out */
+    this.clients = [];
+    this.refusal = "";
+    this.readAt = this.repliedAt = this.sentAt = this.polledAt = 0;
+    this.isPolling = this.isOn = this.hasFailed = this.wasCurrent = false;
     setInterval(() => this.tick(), HURRIED_MS / 4);
+    document.onvisibilitychange = () => this.tick();
   }
 
   /** @param {boolean} isOn */
@@ -68,156 +83,117 @@ export class App {
   /** A page that nobody sees costs the boards nothing. */
   tick() {
     if (!this.isOn || document.hidden) return;
-    const isHurried = Date.now() - this.sentAt < HURRY_MS || !this.hasVerdict && !this.hasFailed;
-    const waited = Math.abs(Date.now() - this.polledAt);
-    if (!this.isPolling && waited >= (isHurried ? HURRIED_MS : POLL_MS)) this.poll();
-    this.drawAge();
+    const isChanging = Date.now() - this.sentAt < HURRY_MS || [...this.jobs.keys()].some((job) => this.cards.get(job)?.watch.isInDoubt);
+    const isHurried = isChanging || !this.verdict.isCurrent && !this.hasFailed;
+    if (!this.isPolling && Math.abs(Date.now() - this.polledAt) >= (isHurried ? HURRIED_MS : POLL_MS)) this.poll();
+    this.source.refresh(isChanging ? HURRIED_MS : POLL_MS);
+    this.draw();
   }
 
   async poll() {
-    const began = Date.now();
-    const usualS = this.isHealthy ? HEALTHY_S : UNHEALTHY_S;
+    const began = this.polledAt = Date.now();
     this.isPolling = true;
-    const reply = await this.source.read(this.hasVerdict ? usualS : 0)
+    const rows = await this.source.read(this.verdict.wantedS)
       .catch((error) => error instanceof Refusal ? [["refused", error.message]] : []);
-    const rows = rowsOf(reply, "cluster").length ? reply : null;
-    this.refusal = reply.find(([type]) => type === "refused" || type === "unknown")?.[1] ?? "";
     this.isPolling = false;
-    this.hasFailed = !rows;
-    if (began < this.sentAt) return; // it may show what was there before that change
-    this.polledAt = Date.now();
-    if (rows) this.draw(rows);
-    this.drawAge();
+    this.refusal = refusalIn(rows);
+    this.hasFailed = !rowsOf(rows, "cluster").length;
+    this.wasCurrent = isCurrentState(rows);
+    if (!this.hasFailed) this.take(rows, began);
+    this.draw();
   }
 
-  drawAge() {
-    const silentMs = Date.now() - this.readAt;
-    const age = this.ageS < NEVER_S ? `${duration(this.ageS + silentMs / 1000)} old` : "out of date";
-    let text = "";
-    if (this.refusal) {
-      text = `Refused: ${refusalText(this.refusal).replace(/\.$/, "")}.`;
-      if (this.readAt && this.hasFailed) text += ` What you see is ${age}.`;
-    } else if (!this.readAt) text = this.hasFailed ? "Nothing answers. The page keeps trying." : "";
-    else if (this.hasFailed || silentMs > STALE_MS) text = `No reply: what you see is ${age}.`;
-    else if (this.ageS >= CURRENT_S) {
-      text = `${this.hasLeader ? "The leader's replies are late" : "No leader is in reach"}: jobs and settings are ${age}.`;
-    }
-    if (text && this.isHealthy) {
-      setText(at("verdict"), "The health is unknown.");
-      at("verdict").className = "old";
-    }
-    setText(at("stale"), text);
-    document.body.classList.toggle("stale", !!text);
-  }
-
-  /** @param {Rows} rows */
-  draw(rows) {
-    const [[name, ageS]] = rowsOf(rows, "cluster");
-    const boards = boardsOf(rows);
-    const settings = rowsOf(rows, "setting");
-    this.readAt = Date.now();
-    this.ageS = ageS;
-    this.hasLeader = boards.some((board) => board.role === "leader");
+  /** A reply that isn't current removes nothing, so all buttons stay. @param {Rows} rows @param {number} began */
+  take(rows, began) {
+    const [[name, ageS, boards, zone]] = rowsOf(rows, "cluster");
     setText(at("name"), document.title = name);
-    const readings = rowsOf(rows, "reading");
-    setChildren(at("readings"), readings.map(readingLine));
-    this.drawJobs(rows, boards);
-    this.drawSettings(settings);
-    setChildren(at("boards"), boards.map(boardLine));
-    const results = rowsOf(rows, "job").map(([, state]) => [state.cut, state.missed, state.problem]);
-    const silent = boards.filter((board) => board.isSilent).map((board) => board.id);
-    const misfits = [...settings, ...readings].filter(([, value]) => value === null).length;
-    const declared = [...settings, ...readings].map(([one]) => one);
-    const labels = new Map([...this.jobs.keys()].map((job) => [job, labelOf(job)]));
-    for (const one of declared) labels.set(one.name, labelOf(one.name, one.unit));
-    this.drawVerdict(rowsOf(rows, "verdict")[0], JSON.stringify([results, silent, misfits, ageS < CURRENT_S]), labels);
+    setZone(zone || "UTC");
+    noteReports(rows, began, true);
+    this.verdict.take(rowsOf(rows, "verdict")[0], began);
+    this.clients = boards.filter((/** @type {any[]} */ board) => board[3]).map((/** @type {any[]} */ [id]) => id);
+    this.repliedAt = Date.now();
+    const settings = new Map(this.settings);
+    if (this.wasCurrent) {
+      this.readAt = began;
+      this.jobs.clear();
+      this.settings.clear();
+    }
+    for (const [type, job, state] of rows.filter(([type]) => type === "job" || type === "exclusive")) {
+      this.jobs.set(job, { isSchedule: type === "job", state, at: began });
+    }
+    const knownAt = this.wasCurrent ? began : ageS < NEVER_S ? began - 1000 * Math.max(ageS, 2 * CURRENT_S) : 0;
+    for (const [declared, value] of rowsOf(rows, "setting")) {
+      const key = JSON.stringify(Object.entries(declared).sort());
+      const row = settings.get(key) ?? new SettingRow(declared, this);
+      this.settings.set(key, row);
+      row.take(value, knownAt);
+    }
+    if (this.wasCurrent || rowsOf(rows, "reading").length) this.readings = rowsOf(rows, "reading");
   }
 
-  /** An incomplete reply removes no card, so its buttons stay. @param {Rows} rows @param {Board[]} boards */
-  drawJobs(rows, boards) {
-    const states = new Map();
-    if (this.ageS < CURRENT_S && !this.refusal) this.jobs.clear();
-    for (const [type, job, state] of rows.filter(([type]) => type === "job" || type === "exclusive")) {
-      this.jobs.set(job, type === "job");
-      states.set(job, state);
+  draw() {
+    const hasReply = !this.hasFailed && Math.abs(Date.now() - this.repliedAt) < STALE_MS;
+    const isCurrent = hasReply && this.wasCurrent, settings = [...this.settings.values()];
+    const own = reportedBoards(new Map()), nodes = own.filter(({ id, role }) => !this.clients.includes(id) && role !== "client");
+    if (this.repliedAt) {
+      this.verdict.noteBasis([
+        [...this.jobs.values()].flatMap(({ state }) => state ? [state.cut, state.missed, state.problem] : []),
+        own.filter((board) => board.isFaulty || board.isFresh && !board.leader).map(({ id, isFaulty }) => [id, isFaulty]),
+        settings.map((row) => row.stored === null), this.readings.map(([, value]) => value === null), this.wasCurrent,
+      ]);
     }
-    for (const [job, report] of boards.flatMap((board) => [...board.jobs])) this.jobs.set(job, report.length > 3);
-    setChildren(at("jobs"), [...this.jobs].sort().map(([job, isSchedule]) => {
-      const card = this.cards.get(job) ?? new JobCard(job, this);
-      this.cards.set(job, card);
-      card.draw(states.get(job), isSchedule, boards);
+    const boards = reportedBoards(this.verdict.heard(hasReply ? nodes.map(({ id }) => id) : []));
+    const picture = { boards, isCurrent, readAt: this.readAt };
+    this.drawJobs(picture);
+    setChildren(at("readings"), this.readings.map((row) => readingLine(row, isCurrent)));
+    setChildren(at("settings"), settings.map((row) => row.root));
+    for (const row of settings) row.draw(picture);
+    setChildren(at("boards"), boards.map(boardLine));
+    const labels = new Map([...this.jobs.keys()].map((job) => [job, labelOf(job)]));
+    for (const { name, unit } of [...settings.map((row) => row.declared), ...this.readings.map(([one]) => one)]) {
+      labels.set(name, labelOf(name, unit));
+    }
+    this.verdict.draw(picture, hasReply || !this.repliedAt && !this.hasFailed, labels);
+    setText(at("stale"), isCurrent ? "" : this.staleText(boards, hasReply));
+    document.body.classList.toggle("stale", !isCurrent);
+  }
+
+  /** @param {Picture} picture */
+  drawJobs(picture) {
+    for (const [job, report] of picture.boards.flatMap((board) => board.isFresh ? [...board.jobs] : [])) {
+      this.jobs.set(job, { state: null, at: 0, ...this.jobs.get(job), isSchedule: report.length > 3 });
+    }
+    setChildren(at("jobs"), [...this.jobs].sort().map(([name, job]) => {
+      const card = this.cards.get(name) ?? new JobCard(name, this);
+      this.cards.set(name, card);
+      card.draw(job, picture);
       return card.root;
     }));
   }
 
-  /** @param {Rows} settings */
-  drawSettings(settings) {
-    setChildren(at("settings"), settings.map(([declared, value]) => {
-      const key = JSON.stringify(Object.entries(declared).sort());
-      const row = this.settings.get(key) ?? new SettingRow(declared, this);
-      this.settings.set(key, row);
-      row.draw(value);
-      return row.root;
-    }));
+  /** @param {import("./reports.js").Board[]} boards @param {boolean} hasReply */
+  staleText(boards, hasReply) {
+    if (!this.repliedAt && !this.hasFailed) return "";
+    const answering = boards.filter((board) => board.isFresh);
+    let why = "The boards are slow to reply.";
+    if (this.refusal && !isOutage(this.refusal)) why = `Refused: ${refusalText(this.refusal)}.`;
+    else if (answering.length && !answering.some((board) => board.leader)) why = "Too few boards are in touch with each other.";
+    else if (!answering.length) why = hasReply || this.hasFailed ? "No reply. The page keeps trying." : "Asking the boards…";
+    if (!this.readAt) return why;
+    return `${why} Settings and past runs are as last known, ${duration((Date.now() - this.readAt) / 1000)} ago.`;
   }
 
-  /**
-   * A verdict from before the last change of the picture may be wrong by now.
-   * @param {any[]|undefined} row @param {string} picture @param {Map<string, string>} labels
-   */
-  drawVerdict(row, picture, labels) {
-    if (this.picture && picture !== this.picture) this.changedAt = Date.now();
-    this.picture = picture;
-    const [verdict, ageS] = row ?? [];
-    this.hasVerdict = !!verdict && Date.now() - 1000 * ageS >= this.changedAt;
-    this.isHealthy = !!verdict?.healthy;
-    const isKept = this.hasVerdict || verdict && !this.isHealthy;
-    setText(at("verdict"), isKept ? verdictText(verdict.text, labels) : "Checking whether all is well…");
-    at("verdict").className = !this.hasVerdict ? "old" : this.isHealthy ? "good" : "bad";
-  }
-
-  /**
-   * Sends a change, and says in `outcome` what became of it. Returns whether it was committed.
-   * @param {HTMLElement} outcome @param {string} action @param {string} name @param {string} value
-   * @param {string} done what a commit means
-   */
-  async change(outcome, action, name, value, done) {
-    outcome.className = "outcome weak";
-    setText(outcome, "Sending…");
+  /** Sends a change, and returns the row of its outcome. @param {string} action @param {string} name @param {string} value */
+  async change(action, name, value) {
     const rows = await this.source.request(action, name, value).catch(() => []);
-    const [type, reason] = rows[0] ?? ["unknown"];
-    /** @type {Record<string, string>} */
-    const texts = {
-      committed: done,
-      refused: `Refused: ${refusalText(`${reason}`).replace(/\.$/, "")}`,
-      unknown: UNKNOWN,
-    };
-    const sentAt = outcome.dataset.at = `${this.sentAt = Date.now()}`;
+    this.sentAt = Date.now();
     this.polledAt = 0;
-    outcome.className = `outcome ${type}`;
-    setText(outcome, `${texts[type]}.`);
-    setTimeout(() => {
-      if (outcome.dataset.at === sentAt && outcome.matches(".committed")) setText(outcome, "");
-    }, COMMITTED_MS);
-    return type === "committed";
+    return rows[0] ?? ["unknown"];
   }
 
   /** The runs of a schedule; null if they can't be read now. @param {string} name */
   async history(name) {
-    if (this.ageS >= CURRENT_S) return null;
     const rows = await this.source.request("history", name, "").catch(() => null);
     return rows?.every((row) => row[0] === "run") ? rows.map((row) => row[1]) : null;
   }
-}
-
-/** By the most direct row that each board has. @param {Rows} rows @returns {Board[]} */
-function boardsOf(rows) {
-  const mapOf = (/** @type {any} */ fields) => new Map(Object.entries(fields ?? {}));
-  const replying = [...rowsOf(rows, "board"), ...rowsOf(rows, "peer")]
-    .map(([id, role, , outputs, jobs, , active]) =>
-      ({ id, role, isSilent: false, outputs, jobs: mapOf(jobs), active: mapOf(active) }));
-  const others = rowsOf(rows, "other").map(([id, role, isSilent]) =>
-    ({ id, role, isSilent, outputs: [], jobs: new Map(), active: new Map() }));
-  return [...replying, ...others].sort((one, other) => one.id - other.id)
-    .filter((board, i, all) => board.id !== all[i - 1]?.id);
 }

@@ -24,12 +24,12 @@ export function setText(target, text) {
 }
 
 /**
- * Leaves the same children alone, so that they keep the focus.
+ * Leaves equal children alone, so that they keep the focus.
  * @param {Element} parent @param {Element[]} children
  */
 export function setChildren(parent, children) {
   const old = parent.children;
-  if (old.length !== children.length || children.some((child, i) => child !== old[i])) {
+  if (old.length !== children.length || children.some((child, i) => child !== old[i] && !child.isEqualNode(old[i]))) {
     parent.replaceChildren(...children);
   }
 }

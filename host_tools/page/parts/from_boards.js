@@ -1,23 +1,26 @@
 // The page as boards serve it: it signs in, reads one board, and goes on with another if that fails.
 
-import { App, CURRENT_S, Refusal, rowsOf } from "./app.js";
+import { App, isCurrentState, Refusal, rowsOf } from "./app.js";
 import { at, button, setText } from "./dom.js";
 import { proofKey, signed } from "./proof.js";
-import { ASKING } from "./words.js";
+import { noteReports } from "./reports.js";
+import { ASKING, NO_ANSWER } from "./words.js";
 
 /**
- * @typedef {import("./app.js").Rows} Rows
+ * @typedef {import("./reports.js").Rows} Rows
  * @typedef {object} Peer
  * @property {number} id
  * @property {string} url empty if it serves no page, or its address isn't known
  * @property {any[]|null} [row] its latest; null if it didn't reply
  * @property {string} [refusal] the reason, if it has refused the latest request
- * @property {number} dueAt when to request its row again
+ * @property {number} askedAt when its row was last requested
+ * @property {number} dueAt before which it isn't requested again
  */
 
 const HEAD_MS = 4000; // a board sends the head of a reply before it waits for the cluster
 const REPLY_MS = 20000;
-const PEER_MS = 4000;
+const PEER_MS = 2000; // after a failure
+const LATE_MS = 750; // after which the serving board's row no longer waits for its state
 const REFUSED_MS = 60000; // each wrong password counts as a guess
 const BUSY = 503, BUSY_TRIES = 4, BUSY_MS = 400;
 const WRONG = 401, NOT_FOUND = 404, EXPIRED = 409, BLOCKED = 429;
@@ -26,7 +29,7 @@ const STORED = "key", STORED_BY_0_4 = "password";
 /** @type {Map<number, Peer>} */
 const peers = new Map();
 /** @type {Peer} */
-let serving = { id: 0, url: location.origin, dueAt: 0 };
+let serving = { id: 0, url: location.origin, askedAt: 0, dueAt: 0 };
 /** @type {Peer|null} */
 let lost = null;
 let password = ""; // only until the first challenge has brought the salt for the key
@@ -83,6 +86,7 @@ function noteFailure(peer, error) {
   peer.row = null;
   peer.refusal = error instanceof Refusal ? error.message : "";
   peer.dueAt = Date.now() + (error instanceof Refusal && error.status === WRONG ? REFUSED_MS : PEER_MS);
+  if (peer.id) noteReports([["other", peer.id, peer.refusal || NO_ANSWER, true]], Date.now());
 }
 
 /** The state by the serving board; by another if that one is silent or cut off. @param {number} verdictS */
@@ -95,9 +99,11 @@ async function read(verdictS) {
   for (const peer of [serving, ...others.sort((one, other) => +!one.row - +!other.row)]) {
     if (best ? !peer.row?.[3] : peer !== serving && !peer.row && peer.dueAt > Date.now() + PEER_MS) continue;
     try {
-      const rows = await post(peer, "state", "", `${verdictS}`);
-      const isCurrent = rowsOf(rows, "cluster")[0][1] < CURRENT_S;
-      peer.row = rows.find((row) => row[0] === "board");
+      const began = Date.now(), rows = await post(peer, "state", "", `${verdictS}`);
+      const isCurrent = isCurrentState(rows), row = rows.find(([type]) => type === "board");
+      if (!row) throw new Error("the reply is incomplete");
+      noteReports([peer.row = row], began);
+      peer.askedAt = Math.max(peer.askedAt, began);
       if (isCurrent || !best) best = [peer, rows];
       if (isCurrent) break;
     } catch (error) {
@@ -105,12 +111,13 @@ async function read(verdictS) {
       noteFailure(peer, error);
     }
   }
+  if (!best) setText(at("notice"), "");
   if (best) return follow(...best);
   if (refusal && [WRONG, BLOCKED].includes(refusal.status)) signOut(refusal.message);
   throw refusal ?? new Error("no board answers");
 }
 
-/** Makes that board the serving one. Returns its rows, and one for each other board. @param {Peer} peer @param {Rows} rows */
+/** Makes that board the serving one. Returns its rows. @param {Peer} peer @param {Rows} rows */
 function follow(peer, rows) {
   const [[id, , leader, , , hosts]] = rowsOf(rows, "board");
   if (peer !== serving) lost = serving;
@@ -120,7 +127,7 @@ function follow(peer, rows) {
   const boards = rowsOf(rows, "cluster")[0][2];
   for (const [other, host, port] of boards) {
     /** @type {Peer} */
-    const known = peers.get(other) ?? { id: other, url: "", dueAt: 0 };
+    const known = peers.get(other) ?? { id: other, url: "", askedAt: 0, dueAt: 0 };
     const address = host || hosts[other];
     if (!known.row && address && port) known.url = `http://${address}:${port}`;
     peers.set(other, known);
@@ -128,30 +135,34 @@ function follow(peer, rows) {
   const why = lost?.row ? "is cut off from the others" : lost?.refusal ? "refuses this page" : "has stopped answering";
   setText(at("notice"), lost ? `Board ${lost.id} ${why}. This page goes on with board ${id}.` : "");
   setText(at("source"), `From board ${id}, at ${new URL(peer.url).host}.`);
-  const others = [...peers.values()].filter((other) => other !== serving);
-  others.forEach(refresh);
+  for (const { id: other, url, row } of peers.values()) {
+    const role = url ? ASKING : `${other === leader ? "leader; " : ""}no page in reach`;
+    if (row === undefined) noteReports([["other", other, role, false]], 0);
+  }
   const unchecked = boards.filter(([other, , , type]) => type === "client" && other !== id).map(([other]) => other);
   for (const [verdict] of unchecked.length ? rowsOf(rows, "verdict") : []) {
     verdict.text += ` Client boards not checked: ${unchecked.join(", ")}.`;
   }
-  return [...rows, ...others.map((other) => other.row ?? otherRow(other, leader))];
+  return rows;
 }
 
-/** @param {Peer} peer @param {number} leader */
-function otherRow({ id, url, row, refusal }, leader) {
-  if (row === null) return ["other", id, refusal || "doesn't answer", true];
-  return ["other", id, url ? ASKING : `${id === leader ? "leader; " : ""}no page in reach`, false];
+/** Each board on its own, so that neither a dead one nor a missing leader delays the others. @param {number} periodMs */
+function refresh(periodMs) {
+  for (const peer of peers.values()) {
+    const isDue = Math.abs(Date.now() - peer.askedAt) >= periodMs + (peer === serving ? LATE_MS : 0);
+    if (peer.url && isDue && Date.now() >= peer.dueAt) readBoard(peer);
+  }
 }
 
-/** In the background, so that a dead board delays nothing. @param {Peer} peer */
-async function refresh(peer) {
-  if (!peer.url || Date.now() < peer.dueAt) return;
+/** @param {Peer} peer */
+async function readBoard(peer) {
+  const began = peer.askedAt = Date.now();
   peer.dueAt = Infinity;
   try {
     const [row] = await post(peer, "board");
     if (row[0] !== "board") throw new Refusal(0, row[1]);
-    peer.row = row;
-    peer.dueAt = Date.now() + PEER_MS / 2;
+    noteReports([peer.row = row], (began + Date.now()) / 2);
+    peer.dueAt = 0;
   } catch (error) {
     noteFailure(peer, error);
   }
@@ -172,7 +183,7 @@ async function request(action, name, value) {
   return again[0]?.[0] === "refused" ? rows : again;
 }
 
-const app = new App({ read, request });
+const app = new App({ read, refresh, request });
 const leave = button("Sign out", () => signOut(""), "link");
 
 /** A browser may forbid storage. @param {(storage: Storage) => any} use */

@@ -1,14 +1,17 @@
 // The card of a job: its state, its next run, its buttons and its history.
 
 import { button, element, setText } from "./dom.js";
+import { RunHistory } from "./history.js";
+import { Outcome } from "./outcome.js";
 import { labelOf, reasonText } from "./phrases.js";
+import { RunWatch } from "./runs.js";
 import { ASKING, capitalized, duration, moment } from "./words.js";
 
-/** @typedef {import("./app.js").Board} Board */
+/**
+ * @typedef {import("./reports.js").Board} Board
+ * @typedef {import("./app.js").Picture} Picture
+ */
 
-const SHOWN_RUNS = 3; // as in page.css
-const HISTORY_MS = 60000;
-const HISTORY_TRIES = 4; // the history is written a moment after the state, if at all
 const PAUSES = [["for an hour", "3600"], ["for a day", "86400"], ["for a week", "604800"],
   ["until I end it", "end"]];
 /** @type {Record<string, string>} */
@@ -19,119 +22,131 @@ const PROBLEMS = {
   waiting: "A run waits for its output or a reading.",
   paused: "Its runs are skipped, because what it shares with other jobs is paused.",
 };
-/** @type {Record<string, string>} */
-const RESULTS = { cut: "cut short", unknown: "its end wasn't recorded" };
 
 export class JobCard {
   /** @param {string} name @param {import("./app.js").Actions} actions */
   constructor(name, actions) {
-    const outcome = element("p", "outcome");
-    const change = (/** @type {string} */ action, /** @type {string} */ done, value = "") =>
-      actions.change(outcome, action, name, value, done);
+    const change = (/** @type {string} */ action, /** @type {import("./outcome.js").Done} */ done, value = "") =>
+      this.outcome.send([action, name, value], done);
     this.name = name;
-    this.actions = actions;
+    this.outcome = new Outcome(actions);
+    this.watch = new RunWatch(name);
+    this.history = new RunHistory(name, actions);
+    /** @type {any} the last known */
+    this.state = null;
+    /** @type {Board[]} */
+    this.boards = [];
     this.badge = element("span", "pill");
     this.next = element("p", "next");
     this.problem = element("p", "bad");
-    this.run = button("Run now", () => change("run", "A run is requested"), "main");
-    this.stop = button("Stop", () => change("stop", this.isRunning ? "The run is stopped" : "It doesn't run now"), "main");
-    this.unpause = button("End the pause", () => change("unpause", "The pause is over"));
+    this.activity = element("p", "activity");
+    this.run = button("Run now", () => {
+      const runs = this.state?.runs;
+      change("run", () => this.state?.runs === runs && !this.watch.phase ? "A run is requested." : "");
+    }, "main");
+    this.stop = button("Stop", () => change("stop", (reply, isRead) => this.stopText(!!reply[1], isRead)), "main");
+    this.unpause = button("End the pause", () =>
+      change("unpause", (_, isRead) => isRead && this.state?.paused_s !== 0 ? "" : "The pause is over."));
     const length = element("select", "", ...PAUSES.map(([text, value]) => new Option(text, value)));
     length.setAttribute("aria-label", `How long to pause ${labelOf(name)}`);
-    const pause = button("Pause", () => change("pause", "It is paused", length.value.replace("end", "")));
-    this.buttons = element("div", "row buttons", this.run, this.stop, this.unpause,
+    const pause = button("Pause", () => change("pause",
+      (_, isRead) => isRead && this.state?.paused_s === 0 ? "" : "The pause is saved.", length.value.replace("end", "")));
+    const buttons = element("div", "row buttons", this.run, this.stop, this.unpause,
       element("div", "row", pause, length));
-    this.activity = element("p", "activity");
-    this.timeline = element("ol", "");
-    this.more = button("Earlier runs", () => {
-      setText(this.more, this.timeline.classList.toggle("all") ? "Fewer runs" : "Earlier runs");
-    }, "link");
-    this.more.hidden = true;
-    outcome.setAttribute("role", "status");
     this.root = element("article", "card job", element("div", "row", element("h3", "", labelOf(name)), this.badge),
-      this.activity, this.next, this.problem, this.buttons, outcome, this.timeline, this.more);
-    this.isRunning = false;
-    this.seen = "";
-    this.tries = 0;
-    this.readAt = 0;
+      this.activity, this.next, this.problem, buttons, this.outcome.root, this.history.list, this.history.more);
   }
 
   /**
    * Stop and Pause are always enabled, because a run may have started since the last reply.
-   * @param {any} state null if the latest reply has none @param {boolean} isSchedule @param {Board[]} boards
+   * @param {import("./app.js").Job} job @param {Picture} picture
    */
-  draw(state, isSchedule, boards) {
-    const having = boards.filter((board) => board.jobs.has(this.name));
-    const reports = having.map((board) => board.jobs.get(this.name) ?? []);
-    const holder = having[reports.findIndex((report) => report[0] === "running")];
-    const report = holder?.jobs.get(this.name);
-    const [isOn, leftS] = holder?.active.get(this.name) ?? [];
-    const isPaused = !!state && state.paused_s !== 0;
-    const isStopped = typeof state?.overrun_pin === "number";
-    const isRunning = this.isRunning = isSchedule ? state?.result === "running" : !!holder;
-    const reason = (report ? [report] : reports).find((one) => one[2])?.[2];
-    const running = `running on board ${isSchedule ? state?.board : holder?.id}`;
-    setText(this.badge, isRunning ? running : isStopped ? "stopped" : isPaused ? "paused" : state && isSchedule ? "idle" : "unknown");
-    this.badge.classList.toggle("on", isRunning);
+  draw(job, picture) {
+    const { isSchedule } = job, holder = this.watch.update(job, picture), { phase } = this.watch;
+    const state = picture.isCurrent ? job.state : null;
+    this.state = job.state;
+    this.boards = picture.boards;
+    const reporting = holder ? [holder] : picture.boards.filter((board) => board.isFresh);
+    // In an outage, each board's reason only repeats the banner.
+    const reason = picture.isCurrent && reporting.map((board) => board.jobs.get(this.name)?.[2]).find(Boolean);
+    const isRunning = phase === "running" || phase === "stopping";
+    const isPaused = !!job.state && job.state.paused_s !== 0;
+    const isStopped = typeof job.state?.overrun_pin === "number";
+    setText(this.badge, this.badgeText(state, isSchedule));
+    this.badge.className = `pill ${isRunning ? "on" : phase}`;
     setText(this.unpause, isStopped ? "End the stop" : "End the pause");
-    setText(this.problem, isStopped ? `Pin ${state.overrun_pin} was on for longer than its safety limit, twice in a row.`
+    setText(this.problem, state && isStopped
+      ? `Pin ${state.overrun_pin} was on for longer than its safety limit, twice in a row.`
       : [PROBLEMS[state?.problem], reason && capitalized(reasonText(reason))].filter(Boolean).join(" "));
-    const output = typeof isOn === "boolean" ? `Its output is ${isOn ? "on" : "off"}.` : "";
-    const left = isRunning && leftS ? `${duration(leftS)} left, unless more steps follow.` : "";
-    setText(this.activity, isSchedule ? left : output);
+    setText(this.activity, this.activityText(isSchedule, holder));
     this.run.hidden = this.stop.hidden = !isSchedule;
-    this.run.disabled = isRunning || isPaused;
-    this.stop.classList.toggle("main", isRunning);
+    this.run.disabled = isRunning || !!state && isPaused;
+    this.stop.classList.toggle("main", !!phase);
     this.unpause.hidden = !isPaused;
-    if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, report?.[3]));
-    else if (isSchedule) setText(this.next, "Its state isn't known now.");
+    const dueMs = (holder?.at ?? NaN) + 1000 * (holder?.jobs.get(this.name)?.[3] ?? NaN);
+    if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, job.at, dueMs));
+    else if (isPaused) setText(this.next, `When last known, it was ${isStopped ? "stopped" : "paused"}.`);
+    else if (isSchedule) setText(this.next, "The next run's time isn't known.");
     else if (holder) setText(this.next, "");
-    else if (boards.some((board) => board.role === ASKING)) setText(this.next, "Still asking the boards…");
+    else if (picture.boards.some((board) => board.role === ASKING)) setText(this.next, "Still asking the boards…");
     else setText(this.next, "No board that this page can read is running it.");
-    if (state && isSchedule) this.followHistory(state);
+    if (state && isSchedule) this.history.follow(job, holder?.id ?? 0);
+    if (isSchedule) this.history.draw(job.state, this.watch);
+    this.outcome.draw(picture, this.badge.textContent);
   }
 
-  /** @param {any} state */
-  async followHistory(state) {
-    const seen = [state.runs, state.result, state.missed, state.board].join();
-    if (seen !== this.seen) this.tries = HISTORY_TRIES;
-    this.seen = seen;
-    if (this.isReading || !this.tries && Date.now() - this.readAt < HISTORY_MS) return;
-    this.isReading = true;
-    const runs = await this.actions.history(this.name);
-    this.isReading = false;
-    if (!runs) return;
-    const [last] = runs;
-    const isCurrent = last?.result === state.result && (last.number ?? state.runs) === state.runs;
-    // Without a time of day, runs have no age while the lock is free between two turns.
-    const isDated = last?.utc || (last?.min_age_s ?? last?.age_s) !== null;
-    this.tries = isCurrent && isDated ? 0 : Math.max(0, this.tries - 1);
-    this.readAt = Date.now();
-    this.timeline.replaceChildren(...runs.map(runItem));
-    this.more.hidden = runs.length <= SHOWN_RUNS;
+  /** @param {any} state null unless it is current @param {boolean} isSchedule */
+  badgeText(state, isSchedule) {
+    const { phase, board } = this.watch;
+    if (phase === "running" || phase === "stopping") return `${phase} on board ${board}`;
+    if (phase) return { interrupted: phase, checking: "checking…", unseen: "unknown" }[phase];
+    if (typeof state?.overrun_pin === "number") return "stopped";
+    if (state && state.paused_s !== 0) return "paused";
+    if (state && isSchedule) return state.result === "stopped" ? "run stopped" : "idle";
+    return this.boards.every((one) => one.isFresh) ? "not running" : "unknown";
+  }
+
+  /** @param {boolean} isSchedule @param {Board|undefined} holder */
+  activityText(isSchedule, holder) {
+    const { phase, board } = this.watch, [isOn, leftS] = holder?.active.get(this.name) ?? [];
+    if (phase === "unseen") return `Last known: a run has started on board ${board}. This page can't see whether it goes on.`;
+    if (phase === "interrupted") return this.interruptionText();
+    if (phase === "stopping") return `Board ${board} hasn't followed the stop yet. If it is cut off, it stops by itself.`;
+    if (!holder || phase !== "running") return "";
+    if (!isSchedule) return typeof isOn === "boolean" ? `Its output is ${isOn ? "on" : "off"}.` : "";
+    const seconds = leftS - (Date.now() - holder.at) / 1000;
+    return seconds >= 1 ? `${duration(seconds)} left, unless more steps follow.` : "";
+  }
+
+  interruptionText() {
+    const { boards, watch } = this, isGone = boards.some((one) => one.id === watch.board && one.isGone);
+    const cause = `Board ${watch.board} ${isGone ? "doesn't answer" : "no longer runs it"}.`;
+    const working = boards.filter((one) => one.isFresh && one.leader);
+    const isReady = working.some((one) => ["waiting", "running"].includes(one.jobs.get(this.name)?.[0]));
+    if (isReady) return `${cause} ${isGone ? "Another" : "A"} board takes over.`;
+    if (working.length) return `${cause} No board that this page can read is ready to take over.`;
+    const mayGoOn = 2 * boards.filter((one) => !one.isFresh).length > boards.length;
+    return `${cause} The run has stopped${mayGoOn ? ", unless the silent boards still reach each other" : ""}.`;
+  }
+
+  /** @param {boolean} hadRun by the reply @param {boolean} isRead whether the state is later than that */
+  stopText(hadRun, isRead) {
+    const { phase, board } = this.watch, result = this.state?.result;
+    if (isRead && (hadRun ? result !== "stopped" : result === "running")) return "";
+    if (phase === "running" || phase === "stopping") return `Stopping the run on board ${board}…`;
+    if (!hadRun) return "It doesn't run now.";
+    const isUnreached = this.boards.some((one) => one.id === this.state?.board && one.isFaulty);
+    return `The run is stopped.${isUnreached ? " Its board is out of reach, and switches off by itself." : ""}`;
   }
 }
 
-/** @param {any} state @param {number|null|undefined} dueS by the board that holds the job */
-function nextRun(state, dueS) {
+/** @param {any} state @param {number} at when it was read @param {number} dueMs by the holder, or NaN */
+function nextRun(state, at, dueMs) {
   if (typeof state.overrun_pin === "number") return "Stopped until you end that. First check what should switch it off.";
   if (state.paused_s === null) return "Paused until you end that.";
-  if (state.paused_s) return `Paused until ${moment(Date.now() + 1000 * state.paused_s)}.`;
-  const ms = state.next_utc ? 1000 * state.next_utc : Date.now() + 1000 * (dueS ?? NaN);
+  if (state.paused_s) return `Paused until ${moment(at + 1000 * state.paused_s)}.`;
+  const ms = 1000 * state.next_utc || dueMs;
   if (Number.isNaN(ms) || state.problem === "setting") return "The next run's time isn't known.";
   const left = (ms - Date.now()) / 1000;
   return left < 1 ? "The next run is due." : `Next run ${moment(ms)}, in ${duration(left)}.`;
-}
-
-/** @param {any} run */
-function runItem(run) {
-  const ms = run.utc ? 1000 * run.utc : Date.now() - 1000 * (run.age_s ?? NaN);
-  const bound = run.min_age_s > 0 ? `At least ${duration(run.min_age_s)} ago` : "";
-  const when = Number.isNaN(ms) ? bound || "Time unknown" : capitalized(moment(ms));
-  const what = [
-    run.count > 1 ? `${run.count} runs missed` : RESULTS[run.result] ?? run.result,
-    run.seconds === null ? "" : `after ${duration(run.seconds)}`,
-    run.board ? `on board ${run.board}` : "",
-  ].filter(Boolean).join(" ");
-  return element("li", run.result, element("b", "", when), `: ${what}`, element("p", "weak", reasonText(run.reason)));
 }

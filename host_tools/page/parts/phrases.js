@@ -2,6 +2,8 @@
 
 import { capitalized } from "./words.js";
 
+// How boards and `raftctl view` begin an error that is due to a missing majority
+const OUTAGE = /^(no leader has|no node (has )?answer|node \d+ (leads, but|is said to lead)).*/s;
 /** @type {[RegExp, string][]} Reasons of runs and refusals. An app's own reason stays as it is. */
 const REASONS = [
   [/^it was resumed at \d+ s$/, "it went on after an interruption, so some seconds may be missing"],
@@ -24,6 +26,7 @@ const REASONS = [
   [/^the store has no room to count takeovers$/, "it was interrupted, and a full store couldn't save what is missing"],
   [/^pin (\d+) can't get its marked step again$/, "it was interrupted, and pin $1 couldn't safely run again"],
   [/^its (shared )?lock (was|is) paused$/, "what it shares with other jobs $2 paused"],
+  [OUTAGE, "too few boards are in touch with each other"],
   [/^run \d+ hasn't ended$/, "a run is going on"],
   [/^GiveWay\((['"])(.*?)(\1,?\)?)?$/, "no board could do it: $2"],
   [/^([A-Z]\w*(Error|Exception))\((['"]?)(.*?)\3?,?\)?$/, "the app failed with $1 $4"],
@@ -32,7 +35,12 @@ const REASONS = [
 const VERDICTS = [
   [/\bhas no holder/g, "has no board that runs it"],
   [/\bhad its last run cut/g, "had its last run cut short"],
-  [/\bhas no majority/g, "has too few boards left to work"],
+  [/\bcluster has no majority/g, "too few boards are left to work"],
+  [/\bcluster has no leader/g, "the boards haven't agreed which of them leads"],
+  [/\bcluster has a leader that hasn't replied in time/g, "the board that leads is slow to reply"],
+  [/\bA majority needs every voter/g, "It has no board to spare for its decisions"],
+  [/\bits watchdog\b/g, "a hang"],
+  [/^The health is unknown: .*/, "The boards can't check their health just now."],
   [/\bcan't trust its flash/g, "has damaged data in its memory"],
   [/\bhas an empty log, and no vote until it has caught up/g, "is still copying the data of the others"],
   [/\bhas the log of another founding/g, "has the data of another cluster"],
@@ -66,13 +74,26 @@ export function reasonText(reason) {
   return pattern && words ? reason.replace(pattern, words).trim() : reason;
 }
 
-/** @param {string} reason why a change was refused */
-export const refusalText = (reason) => /^settings\//.test(reason)
-  ? reason.replace(/^settings\/.*? must be/, "it must be") : withBoards(reasonText(reason));
+/** @param {string} reason */
+export const isOutage = (reason) => OUTAGE.test(reason);
 
-/** @param {string} verdict @param {Map<string, string>} labels of the names that the page shows */
-export function verdictText(verdict, labels) {
-  const named = withBoards(verdict).replace(/\b(setting|reading|sensor|job) (\S+) /g,
-    (all, type, name) => labels.has(name) ? `${type} “${labels.get(name)}” ` : all);
+/** Whether a setting doesn't allow the value. @param {string} reason */
+export const isBadValue = (reason) => /^settings\//.test(reason);
+
+/** Without a full stop. @param {string} reason why a change was refused */
+export function refusalText(reason) {
+  if (isBadValue(reason)) return reason.replace(/^settings\/.*? must be/, "it must be");
+  return withBoards(reasonText(reason)).replace(/\.$/, "") + (isOutage(reason) ? ". Nothing has changed" : "");
+}
+
+/**
+ * @param {string} verdict @param {Map<string, string>} labels of the names that the page shows
+ * @param {number[]} answering the boards that the page itself reaches
+ */
+export function verdictText(verdict, labels, answering = []) {
+  const named = withBoards(verdict)
+    .replace(/\bboard (\d+) doesn't answer/g, (all, id) => answering.includes(+id) ? `board ${id} is cut off` : all)
+    .replace(/\b(setting|reading|sensor|job) (\S+?)(?= |\.$)/g,
+      (all, type, name) => labels.has(name) ? `${type} “${labels.get(name)}”` : all);
   return VERDICTS.reduce((text, [pattern, words]) => text.replace(pattern, words), named);
 }

@@ -1,15 +1,19 @@
-"""Serves the owner's page in `raftctl view`, with the rows of firmware/raft_page/api.py."""
+"""Serves the owner's page in `raftctl view`, with the rows of firmware/raft_page/api.py.
+
+A survey can take seconds while boards fail, so its `state` has no rows of boards. The action
+`boards` gets one for each. A setting's row has no value while the store can't be read.
+"""
 
 import dataclasses
 import json
-import time
 from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted, schedules, settings
-from host_tools.client.status import Status, Statuses
+from host_tools.client.status import Status, Statuses, parsed
 from host_tools.ops import survey
 from host_tools.ops.jobs import stopping_pin
 from host_tools.raftlib import setting_rules
@@ -19,7 +23,7 @@ Levels = Callable[[int], Mapping[str, Any] | None]
 
 STATUS_S = 1.0
 READ_S = 2.0
-NEVER_S = 1_000_000  # as the age of data that were never read
+NEVER_S = 1_000_000  # as the age of a reply without the store's values
 
 
 class Owner:
@@ -34,22 +38,25 @@ class Owner:
         self._file = cluster_file
         self._levels = levels
         self._reader = Client(cluster_file, READ_S)
-        self._read_at: float | None = None
-        self._settings: list[Row] = []  # as they were then
+        self._poller = Client(cluster_file, STATUS_S)
+        self._settings: list[Row] = []  # of the last reply
         self._readings: list[Row] = []
 
     def close(self) -> None:
         self._reader.close()
+        self._poller.close()
 
     def reply(self, action: str, name: str, value: str) -> list[Row]:
         try:
             if action == "state":
                 return self._state()
+            if action == "boards":
+                return self._boards()
             if action == "history":
                 return [_run(run) for run in self._reader.job_history(name)]
             with Client(self._file) as client:  # a stop must not wait behind a read
-                _change(client, action, name, value)
-            return [["committed"]]
+                was_running = _change(client, action, name, value)
+            return [["committed", True] if was_running else ["committed"]]
         except (ValueError, NotCommitted) as e:
             return [["refused", str(e)]]
         except ClusterError as e:
@@ -58,47 +65,52 @@ class Owner:
     def _state(self) -> list[Row]:
         client, cluster = self._reader, self._reader.cluster
         found = survey.take(client, STATUS_S, lists_store=True)
-        everyone, busy, records = {**found.nodes, **found.clients}, found.busy, found.records or {}
+        records, age_s = found.records or {}, NEVER_S
+        self._settings = [row[:2] for row in self._settings]
         self._readings = [[*row[:2], None] for row in self._readings]
         if found.readings is not None:
             self._readings = [["reading", one.fields, one.value] for one in found.readings]
             with suppress(ClusterError):  # The age says so.
-                self._settings = [*_settings(client, found.boards)]
-                self._read_at = time.monotonic()
+                self._settings, age_s = [*_settings(client, found.boards)], 0
         jobs = [j for j in found.jobs if schedules.record(records.get(schedules.key_of(j.name)))]
-        idle = {job.name for job in jobs if job.result != schedules.RUNNING}
         exclusive = [
             _exclusive(j.name, found.holds.get(j.name)) for j in found.jobs if not j.is_schedule
         ]
-        age_s = NEVER_S if self._read_at is None else time.monotonic() - self._read_at
         text = f"{found.verdict.text} {self._advice()}".rstrip()
         return [
-            ["cluster", cluster.name, age_s, []],
+            ["cluster", cluster.name, age_s, [], cluster.clock.timezone],
             ["verdict", dataclasses.asdict(found.verdict) | {"text": text}, 0],
             *self._readings,
             *self._settings,
             *(_with_stop(row, found.boards) for row in (*map(_job, jobs), *exclusive)),
-            *(self._board(board, status, idle) for board, status in everyone.items()),
+        ]
+
+    def _boards(self) -> list[Row]:
+        client = self._poller
+        # Before the wait for dead boards, so that levels and statuses are of the same moment.
+        levels = {board: self._levels(board) or {} for board in client.cluster.everyone}
+        with ThreadPoolExecutor(1) as pool:
+            clients = pool.submit(client._client_statuses, STATUS_S)
+            everyone = parsed(client.statuses() | clients.result())
+        return [
+            *(_board(board, status, levels.get(board, {})) for board, status in everyone.items()),
             *(
-                ["other", one.id, *_absence(one.sleeps, one.id in busy)]
-                for one in cluster.everyone.values()
+                ["other", one.id, *_absence(one.sleeps, one.id in client.busy_nodes)]
+                for one in client.cluster.everyone.values()
                 if one.id not in everyone
             ),
         ]
 
-    def _board(self, board: int, status: Status, idle: set[str]) -> Row:
-        """idle: the schedules that have no run now.
 
-        A status has no levels, but the guard keeps an output off outside its lock and its runs.
-        """
-        levels, reports = self._levels(board) or {}, status.jobs
-        outputs = []
-        for pin, lock, safe in status.outputs:
-            is_off = lock in idle or lock in reports and reports[lock].state != "running"
-            level = levels.get(str(pin), safe if is_off else None)
-            outputs.append([pin, lock, None if level is None else level != safe])
-        jobs, active = status.job_entries, status.activity
-        return ["board", board, status.role, status.leader, outputs, jobs, {}, active]
+def _board(board: int, status: Status, levels: Mapping[str, Any]) -> Row:
+    """A status has no levels, but the guard keeps an output off outside its lock and its runs."""
+    outputs = []
+    for pin, lock, safe in status.outputs:
+        is_off = lock in status.jobs and not status.jobs[lock].has_run
+        level = safe if is_off else levels.get(str(pin))
+        outputs.append([pin, lock, None if level is None else level != safe])
+    jobs, active = status.job_entries, status.activity
+    return ["board", board, status.role, status.leader, outputs, jobs, {}, active]
 
 
 def _absence(sleeps: bool, is_busy: bool) -> tuple[str, bool]:
@@ -137,8 +149,8 @@ def _settings(client: Client, statuses: Statuses) -> Iterator[Row]:
         yield ["setting", declaration, one.value_of(client.get(one.key))]
 
 
-def _change(client: Client, action: str, name: str, value: str) -> None:
-    """Raises ValueError, ClusterError."""
+def _change(client: Client, action: str, name: str, value: str) -> bool:
+    """Returns whether it has stopped a run. Raises ValueError, ClusterError."""
     if action == "set":
         if all(one.name != name for one in client._run(settings.in_force(client._asks))):
             raise ValueError("no app declares such a setting")
@@ -146,10 +158,11 @@ def _change(client: Client, action: str, name: str, value: str) -> None:
     elif action == "run":
         client.run_job(name)
     elif action == "stop":
-        client.stop_job(name)
+        return bool(client.stop_job(name))
     elif action == "pause":
         client.pause_job(name, int(value) if value else None)
     elif action == "unpause":
         client.unpause_job(name)
     else:
         raise ValueError("there is no such action")
+    return False

@@ -116,8 +116,8 @@ def test_an_owner_runs_the_pump_and_goes_on_when_the_serving_board_dies(site):
         assert browser.driver.execute_script("return window.isSameLoad")
 
         desk.boards[1].unplug()
-        owner.sees("#stale", "No leader is in reach")
+        owner.sees("#stale", "Too few boards are in touch")
         assert owner.enter("seconds", "9").startswith("Refused")
         desk.boards[2].unplug()
-        owner.sees("#stale", "No reply: what you see is")
+        owner.sees("#stale", "No reply. The page keeps trying. Settings and past runs are as last")
         assert owner.enter("seconds", "8").startswith("No reply")

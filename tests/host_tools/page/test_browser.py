@@ -20,9 +20,10 @@ PASSWORD = "rain or shine ☂"
 NONCE = "0123456789abcdef"
 NUMBER = {"name": "every", "type": "number", "min": 1, "max": None, "unit": "s"}
 ALONE = ["board", 1, "precandidate", 0, [], {}, {}, None]
+RUNS = ["running", 0, "", 9, 0, 3]
 STATE = [
     ["cluster", "garden", 0, []],
-    ["board", 1, "leader", 1, [], {"pump": ["running", 0, "", 9, 0]}, {}, {"pump": [True, 65]}],
+    ["board", 1, "leader", 1, [], {"pump": RUNS}, {}, {"pump": [True, 95]}],
     ["setting", NUMBER, 86400],
     ["setting", {"name": "mode", "type": "choice", "options": ["eco", "full"]}, "eco"],
     ["job", "pump", {"runs": 1, "result": "running", "board": 1, "paused_s": 0}],
@@ -66,7 +67,7 @@ def board(browser):
     with served() as server:
         browser.driver.get(f"http://127.0.0.1:{server.server_port}/")
         Owner(browser).sign_in(PASSWORD)
-        Owner(browser).sees(".job", "1 min 5 s left")
+        Owner(browser).sees(".job", " s left")
         yield server
     assert not any("rain" in body for body in server.bodies)
 
@@ -113,8 +114,8 @@ def test_a_challenge_of_another_board_or_form_is_not_signed(browser, board, chal
         ({"status": 403}, "Refused: Not today."),
         ({"status": 404}, "another version"),
         ({"state": [*STATE[:2], ["refused", "no time"]]}, "Refused: no time."),
-        ({"state": [["cluster", "garden", 60, []], STATE[1]]}, "replies are late"),
-        ({"state": [["cluster", "garden", 60, []], ALONE]}, "No leader is in reach"),
+        ({"state": [["cluster", "garden", 60, []], STATE[1]]}, "slow to reply"),
+        ({"state": [["cluster", "garden", 60, []], ALONE]}, "Too few boards are in touch"),
     ],
 )
 def test_a_banner_gives_the_reason_and_leaves_stop_and_pause(browser, board, change, banner):
@@ -132,13 +133,44 @@ def test_healthy_goes_with_the_replies(browser, board):
 
     board.status = 500
 
-    Owner(browser).sees("#verdict", "The health is unknown.")
+    Owner(browser).sees("#verdict", "No board answers.")
 
 
 def test_a_job_is_not_called_abandoned_before_all_boards_have_replied(browser, board):
     board.state = [*STATE, ["exclusive", "heat", {"paused_s": 0}], ["other", 2, "still asking…", 0]]
 
     Owner(browser).sees("#jobs", "Still asking the boards")
+
+
+def test_a_run_on_a_board_without_a_page_is_only_last_known(browser, board):
+    waits = ["board", 1, "leader", 1, [], {"pump": ["waiting", 0, "", None, 0, None]}, {}, None]
+    job = ["job", "pump", STATE[-1][2] | {"board": 2}]
+    board.state = [["cluster", "garden", 0, [[2, "", 0]]], waits, job]
+
+    Owner(browser).sees(".job", "Last known: a run has started on board 2.")
+    assert not browser.all(".pill.on")
+
+    verdict = {"healthy": False, "text": "Not healthy.", "problems": [["node 2", "unreachable"]]}
+    board.state = [*board.state, ["verdict", verdict, 0]]
+    Owner(browser).sees(".job .pill", "interrupted")
+
+
+def test_a_run_is_not_called_interrupted_when_only_the_phone_is_cut_off(browser, board):
+    board.status = 500
+
+    Owner(browser).sees(".job .pill", "unknown")
+
+    assert "Last known" in browser.text(".job .activity") and not browser.all(".pill.on")
+
+
+def test_a_board_of_0_8_0_runs_what_its_record_says(browser, board):
+    old = [*STATE[1][:5], {"pump": RUNS[:5]}, {}, None]
+    board.state = [STATE[0], old, ["job", "pump", STATE[-1][2] | {"result": "done"}]]
+    Owner(browser).sees(".job .pill", "idle")
+
+    board.state = [STATE[0], old, STATE[-1]]
+
+    Owner(browser).sees(".job .pill", "running on board 1")
 
 
 def test_a_stop_after_overruns_names_its_pin_and_can_be_ended(browser, board):

@@ -67,7 +67,7 @@ class Owner:
         return self.browser.wait(found)
 
     def control(self, name: str) -> WebElement:
-        return self.setting(name).find_element(By.CSS_SELECTOR, "input, select")
+        return self.setting(name).find_element(By.CSS_SELECTOR, "input, select, textarea")
 
     def enter(self, name: str, text: str) -> str:
         """Returns the outcome, like the next two."""
@@ -101,8 +101,8 @@ class Owner:
 
         def is_committed() -> bool:
             outcome = self.browser.one(".job .outcome").text
-            is_stopped = outcome in ("The run is stopped.", "It doesn't run now.")
-            if not is_stopped and "Sending" not in outcome:
+            is_stopped = outcome.startswith(("The run is stopped.", "It doesn't run now."))
+            if not (is_stopped or outcome.endswith("…")):
                 self.browser.press("Stop")
             return is_stopped
 

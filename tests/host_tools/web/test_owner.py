@@ -50,7 +50,7 @@ def test_a_desk_opens_with_the_owners_page_and_raft_is_one_click_away(tmp_path):
         owner.sees(".job", f"running on board {pumping}")
         owner.stop_the_run()
         owner.sees(".job .next", "Next run")
-        owner.sees(".job li.stopped", "At least ")
+        owner.sees(".job li.stopped", "Today ")
         browser.press("Stop")
         owner.sees(".job .outcome", "It doesn't run now.")
         owner.have_a_run_skipped(MARKUP, f'"{MARKUP}"')
@@ -78,11 +78,12 @@ def test_a_cluster_that_runs_elsewhere_is_shown_and_only_its_settings_can_change
         with viewed(tmp_path) as address:
 
             def outputs():
-                return [row[4] for row in rows(address, "state", "", "") if row[0] == "board"]
+                return [row[4] for row in rows(address, "boards", "", "") if row[0] == "board"]
 
             until(lambda: outputs() == [[[26, "pump", None]]] and client.jobs()[0].runs)
+            assert rows(address, "stop", "pump", "") == [["committed", True]]
+            until(lambda: outputs() == [[[26, "pump", False]]])
             assert rows(address, "stop", "pump", "") == [["committed"]]
-            assert outputs() == [[[26, "pump", False]]]
 
             for request in ("set", "other", "1"), ("delete", "seconds", ""), ("run", 1, None):
                 assert rows(address, *request)[0][0] == "refused"

@@ -1,0 +1,66 @@
+// The line that says what has become of a command. It goes when its cause has.
+
+import { element, setText } from "./dom.js";
+import { refusalText } from "./phrases.js";
+
+/**
+ * @typedef {import("./app.js").Picture} Picture
+ * @typedef {(reply: any[], isReadSince: boolean) => string} Done what a commit means by now; empty if
+ *   it is outdated. isReadSince: whether the state was read after the reply.
+ */
+
+const MIN_MS = 3000, MAX_MS = 15000; // for which it is shown while all is well
+const UNKNOWN = "No reply: the change may have taken effect, or may yet. Check before you repeat it.";
+
+export class Outcome {
+  /** @param {import("./app.js").Actions} actions */
+  constructor(actions) {
+    this.actions = actions;
+    this.root = element("p", "outcome");
+    this.root.setAttribute("role", "status");
+    /** @type {any[]} empty unless a reply is shown */
+    this.reply = [];
+    /** @type {Done} */
+    this.done = () => "";
+    /** @type {string|null} what the subject was at the command; null once there has been an outage */
+    this.cause = this.subject = "";
+    this.count = this.at = 0;
+  }
+
+  /** Returns the reply's row. @param {[string, string, string]} request @param {Done} done */
+  async send(request, done) {
+    this.clear("Sending…");
+    const count = this.count, reply = await this.actions.change(...request);
+    if (count === this.count) Object.assign(this, { reply, done, at: Date.now(), cause: this.subject });
+    return reply;
+  }
+
+  clear(text = "") {
+    this.count++;
+    this.reply = [];
+    this.show("weak", text);
+  }
+
+  /**
+   * @param {Picture} picture @param {string} subject the state that a failure may be due to
+   * @param {boolean} isKept its cause is known to last
+   */
+  draw({ isCurrent, readAt }, subject, isKept = false) {
+    const [type, reason] = this.reply, ms = Date.now() - this.at;
+    this.subject = subject;
+    if (type === "committed") {
+      const text = ms < MAX_MS && this.done(this.reply, isCurrent && readAt > this.at);
+      return text ? this.show(type, text) : this.clear();
+    }
+    if (!type) return;
+    if (!isCurrent) this.cause = null;
+    else if (!isKept && ms > (subject === this.cause ? MAX_MS : MIN_MS)) return this.clear();
+    this.show(type, type === "refused" ? `Refused: ${refusalText(`${reason}`)}.` : UNKNOWN);
+  }
+
+  /** @param {string} type @param {string} text */
+  show(type, text) {
+    this.root.className = `outcome ${type}`;
+    setText(this.root, text);
+  }
+}

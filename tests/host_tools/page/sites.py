@@ -1,0 +1,115 @@
+"""Three boards with the starter, whose plugs a test pulls and whose pins it reads."""
+
+import json
+import time
+from contextlib import contextmanager, suppress
+
+from host_tools.folders import FIRMWARE
+from host_tools.virtual.hardware.modules import PINS
+from tests.boards.board import level
+from tests.boards.page import PASSWORD, serving
+from tests.host_tools.web.browser import opened
+from tests.host_tools.web.owner import PHONE, Owner
+from tests.host_tools.web.viewed import PATIENCE_S, speaking, viewed
+from tests.support import projects
+
+PIN, BOARDS = 26, (1, 2, 3)
+STARTER = (FIRMWARE.parent / "host_tools" / "starter" / "pump.py.txt").read_text("utf-8")
+STARTER = STARTER.replace('node.settings["pin"]', str(PIN))
+
+
+class Site:
+    """off, cut: the boards without power, and without links. changed_at: by board."""
+
+    def __init__(self, browser, file):
+        self.browser, self.owner, self.file = browser, Owner(browser), file
+        self.off, self.cut, self.changed_at = set(), set(), dict.fromkeys(BOARDS, 0)
+        self.owner.look_with(PHONE)
+
+    def plug(self, board, is_on):
+        if is_on == (board in self.off):
+            self._plug(board, is_on)
+            self.off ^= {board}
+            self.changed_at[board] = time.monotonic()
+
+    def restore(self):
+        for board in BOARDS:
+            self.plug(board, True)
+
+    def pumping(self):
+        return {board for board in BOARDS if board not in self.off and self._level(board)}
+
+
+class Viewed(Site):
+    """`raftctl view --desk` serves the page."""
+
+    def __init__(self, browser, folder, address):
+        super().__init__(browser, next(folder.glob("raft-view-*/cluster.toml")))
+        self._address = address
+
+    def open(self, board=1):
+        self.browser.driver.get(self._address)
+
+    def sever(self, board):
+        """board: 0 mends all links."""
+        self._do("sever", pairs=[[board, other] for other in BOARDS if board not in (0, other)])
+        self.changed_at |= dict.fromkeys(self.cut, time.monotonic())
+        self.cut = self.cut | {board} if board else set()
+
+    def restore(self):
+        super().restore()
+        self.sever(0)
+
+    def _plug(self, board, is_on):
+        self._do("plug", board=board, on=is_on)
+
+    def _do(self, deed, **fields):
+        with speaking(self._address) as view:
+            view.send(json.dumps({"do": deed, "with": fields}))
+            while not isinstance(reply := json.loads(view.recv(PATIENCE_S)), dict):
+                pass
+        assert not reply.get("error")
+
+    def _level(self, board):
+        with suppress(OSError, ValueError):
+            pins = json.loads((self.file.parent / "state" / f"node-{board}" / PINS).read_bytes())
+            return pins["outputs"].get(str(PIN))
+
+
+class Served(Site):
+    """Virtual ESP32s without PSRAM serve the page themselves."""
+
+    def __init__(self, browser, desk, addresses):
+        super().__init__(browser, desk.file)
+        self.desk, self._addresses = desk, addresses
+
+    def open(self, board=1):
+        def is_loaded():
+            with suppress(Exception):  # The board may still be starting.
+                self.browser.driver.get("http://{}:{}/".format(*self._addresses[board - 1]))
+            return self.browser.all("#password")
+
+        if self.browser.wait(is_loaded)[0].is_displayed():
+            self.owner.sign_in(PASSWORD)
+
+    def _plug(self, board, is_on):
+        plugged = self.desk.boards[board - 1]
+        plugged.plug_in() if is_on else plugged.unplug()
+
+    def _level(self, board):
+        return level(self.desk.boards[board - 1].flash.path, PIN)
+
+
+@contextmanager
+def in_view(folder, app=STARTER, more=""):
+    """more: for the end of cluster.toml."""
+    projects.make(folder, "", more=more)
+    (folder / "apps" / "mine.py").write_text(app, "utf-8")
+    with opened() as browser, viewed(folder, "--desk") as address:
+        yield Viewed(browser, folder, address)
+
+
+@contextmanager
+def on_boards(folder):
+    with serving(folder, STARTER) as (desk, addresses), opened() as browser:
+        yield Served(browser, desk, addresses)
