@@ -1,6 +1,6 @@
 // What each board has last said of itself, and whether that is recent enough to be shown as true.
 
-import { NO_ANSWER } from "./words.js";
+import { ASKING, NO_ANSWER } from "./words.js";
 
 /**
  * @typedef {any[][]} Rows
@@ -19,6 +19,7 @@ import { NO_ANSWER } from "./words.js";
  */
 
 const FRESH_MS = 5000; // a poll, and the time that a slow board needs to reply
+const SILENT_MS = 8000; // for which a silence counts; the next request may wait for a timeout
 
 /** @type {Map<string, [any[], number]>} */
 const latest = new Map();
@@ -45,7 +46,7 @@ export function reportedBoards(isHeard) {
     // A lock has one holder, so a later report of it outdates this one.
     board.isFresh &&= !boards.some((other) => other.at > board.at && held(board).some((job) => holds(other, job)));
     if (board.isFresh || !isHeard.has(board.id)) continue;
-    if (!isHeard.get(board.id)) Object.assign(board, boardOf(["other", board.id, NO_ANSWER, true], board.at));
+    if (!isHeard.get(board.id)) Object.assign(board, boardOf(["other", board.id, NO_ANSWER, true], Date.now()));
     else if (board.isGone) Object.assign(board, { isGone: false, role: "works, but this page can't reach it" });
   }
   return boards;
@@ -56,11 +57,13 @@ export const holds = (board, job) => board.jobs.get(job)?.[0] === "running";
 
 /** @param {any[]} row @param {number} at @returns {Board} */
 function boardOf([type, id, role, ...fields], at) {
+  const ageMs = Math.abs(Date.now() - at);
+  if (role === NO_ANSWER && ageMs > SILENT_MS) return boardOf([type, id, ASKING], at);
   const isReport = type !== "other", isFaulty = !isReport && !!fields[0];
   const [leader = 0, outputs = [], jobs, , active] = isReport ? fields : [];
   const mapOf = (/** @type {any} */ byName) => new Map(Object.entries(byName ?? {}));
   return {
     id, role, at, leader, outputs, isReport, isFaulty, jobs: mapOf(jobs), active: mapOf(active),
-    isFresh: isReport && Math.abs(Date.now() - at) < FRESH_MS, isGone: role === NO_ANSWER,
+    isFresh: isReport && ageMs < FRESH_MS, isGone: role === NO_ANSWER,
   };
 }

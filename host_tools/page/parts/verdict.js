@@ -49,7 +49,7 @@ export class Verdict {
     let [text, type] = ["Checking whether all is well…", "old"];
     if (hasReply && this.isCurrent && (isCurrent || !this.health.healthy)) {
       [text, type] = [verdictText(this.health.text, labels, answering), this.health.healthy ? "good" : "bad"];
-    } else if (gone.length && !answering.length) [text, type] = ["No board answers.", "bad"];
+    } else if (gone.length && !boards.some((board) => board.isReport)) [text, type] = ["No board answers.", "bad"];
     else if (gone.length) [text, type] = [gone.map((id) => `Board ${id} doesn't answer.`).join(" "), "bad"];
     else if (!hasReply) text = "The health is unknown.";
     setText(at("verdict"), text);

@@ -113,3 +113,6 @@ def in_view(folder, app=STARTER, more=""):
 def on_boards(folder):
     with serving(folder, STARTER) as (desk, addresses), opened() as browser:
         yield Served(browser, desk, addresses)
+        names = "failure", "crash", "restarted"
+        for board in desk.boards:
+            assert not any(map(board.events, names)), board.text

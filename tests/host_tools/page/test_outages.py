@@ -47,9 +47,7 @@ def oracle(any_site):
         made.until(lambda shown: shown["settings"] and not shown["banner"])
         for name, value in ("every_s", "3600"), ("run_s", "60"):
             made.until(lambda _, n=name, v=value: is_saved(site, n, v))
-        if made.until(lambda shown: shown["badge"] != "unknown")["next"].startswith("Paused"):
-            site.browser.press("End the pause")
-        site.owner.stop_the_run()
+        made.until(lambda shown: is_idle(site, shown))
         yield made
 
 
@@ -60,6 +58,20 @@ def in_view_only(test):
 def is_saved(site, name, value):
     is_shown = site.owner.control(name).get_property("value") == value
     return is_shown or site.owner.enter(name, value) == "Saved."
+
+
+def is_idle(site, shown):
+    if shown["badge"] in ("idle", "run stopped"):
+        return not site.pumping() and " min" in shown["next"]
+    if not shown["outcome"].endswith("…"):
+        click(site, "End the pause" if shown["badge"] == "paused" else "Stop")
+    return False
+
+
+def click(site, text):
+    """Unless that button is hidden or disabled."""
+    button = "[...document.querySelectorAll('button')].find((b) => b.textContent == arguments[0])"
+    site.browser.driver.execute_script(f"const b = {button}; b?.hidden || b?.click()", text)
 
 
 def start_a_run(oracle):
@@ -108,8 +120,12 @@ def test_without_a_majority_the_run_has_stopped_and_stays_so_until_a_pin_is_on(o
     assert [value for value, *_ in oracle.shown["settings"].values()] == ["3600", "60"]
     assert site.browser.one("#verdict").value_of_css_property("opacity") == "1"
     site.restore()
-    oracle.until(lambda _: site.pumping())
-    oracle.until(shows_run(*site.pumping()))
+    # The run is cut if its last board hadn't saved its place yet.
+    oracle.until(
+        lambda shown: (
+            "running" in shown["badge"] and site.pumping() or "cut short" in shown["first"]
+        )
+    )
 
 
 def test_a_board_that_starts_alone_shows_no_defaults_for_saved_values(oracle):
@@ -187,10 +203,6 @@ def test_raftctl_calls_a_run_interrupted_while_no_board_reports_it(oracle):
 def test_no_sentence_contradicts_the_facts_for_longer_than_a_poll(oracle, seed):
     site, rng = oracle.site, random.Random(seed)
 
-    def click(text):
-        script = "[...document.querySelectorAll('button')].find((b) => b.innerText == arguments[0])"
-        site.browser.driver.execute_script(f"{script}?.click()", text)
-
     def save():
         name, value = rng.choice(
             [("every_s", rng.choice((20, 3600))), ("run_s", rng.randint(8, 70))]
@@ -198,16 +210,19 @@ def test_no_sentence_contradicts_the_facts_for_longer_than_a_poll(oracle, seed):
         site.owner.control(name).send_keys(Keys.CONTROL, "a", Keys.NULL, str(value), Keys.ENTER)
 
     def victim():
-        return min(site.pumping() | {rng.choice(BOARDS) + 3}) % 3 or 3
+        return min(site.pumping(), default=rng.choice(BOARDS))
 
     deeds = [
-        *[lambda: site.plug(victim(), False), site.restore, lambda: click("Run now")] * 3,
-        *[lambda text=text: click(text) for text in ("Stop", "Pause", *["End the pause"] * 2)],
+        *[lambda: site.plug(victim(), False), site.restore, lambda: click(site, "Run now")] * 3,
+        *[
+            lambda text=text: click(site, text)
+            for text in ("Stop", "Pause", *["End the pause"] * 2)
+        ],
         *[lambda: site.sever(victim())] * 2 * isinstance(site, sites.Viewed),
         save,
         save,
     ]
-    click("Run now")
+    click(site, "Run now")
     for _ in range(20):
         oracle.watch(rng.uniform(1, 9))
         rng.choice(deeds)()
