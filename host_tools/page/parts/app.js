@@ -134,7 +134,7 @@ export class App {
   draw() {
     const hasReply = !this.hasFailed && Math.abs(Date.now() - this.repliedAt) < STALE_MS;
     const isCurrent = hasReply && this.wasCurrent, settings = [...this.settings.values()];
-    const own = reportedBoards(new Map()), nodes = own.filter(({ id, role }) => !this.clients.includes(id) && role !== "client");
+    const own = reportedBoards(new Map()), judged = own.map(({ id }) => id).filter((id) => !this.clients.includes(id));
     if (this.repliedAt) {
       this.verdict.noteBasis([
         [...this.jobs.values()].flatMap(({ state }) => state ? [state.cut, state.missed, state.problem] : []),
@@ -142,7 +142,7 @@ export class App {
         settings.map((row) => row.stored === null), this.readings.map(([, value]) => value === null), this.wasCurrent,
       ]);
     }
-    const boards = reportedBoards(this.verdict.heard(hasReply ? nodes.map(({ id }) => id) : []));
+    const boards = reportedBoards(this.verdict.heard(hasReply ? judged : []));
     const picture = { boards, isCurrent, readAt: this.readAt };
     this.drawJobs(picture);
     setChildren(at("readings"), this.readings.map((row) => readingLine(row, isCurrent)));

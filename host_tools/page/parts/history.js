@@ -62,8 +62,8 @@ export class RunHistory {
       else if (newest?.number === number && newest.result === "running") Object.assign(newest, { result, board: state.board });
     }
     const isOpen = runs[0]?.result === "running" || phase === "stopping";
-    if (phase && !isOpen && (!Number.isNaN(startMs) || runs[0]?.board !== board)) runs.unshift({ result: "running" });
-    if (phase && (runs[0].result === "running" || isOpen)) Object.assign(runs[0], { result: phase, board });
+    if (phase && isOpen) runs[0] = { ...runs[0], result: phase, board };
+    else if (phase && phase !== "checking") runs.unshift({ result: phase, board });
     const isNew = runs[0]?.number && runs[0].number !== this.start.number;
     if (isNew && phase === "running" && startMs) this.start = { number: runs[0].number, ms: startMs };
     setChildren(this.list, runs.map((run, i) => {

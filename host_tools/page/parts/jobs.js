@@ -80,7 +80,7 @@ export class JobCard {
       : [PROBLEMS[state?.problem], reason && capitalized(reasonText(reason))].filter(Boolean).join(" "));
     setText(this.activity, this.activityText(isSchedule, holder));
     this.run.hidden = this.stop.hidden = !isSchedule;
-    this.run.disabled = isRunning || !!state && isPaused;
+    this.run.disabled = !!phase || !!state && isPaused;
     this.stop.classList.toggle("main", !!phase);
     this.unpause.hidden = !isPaused;
     const dueMs = (holder?.at ?? NaN) + 1000 * (holder?.jobs.get(this.name)?.[3] ?? NaN);

@@ -35,19 +35,22 @@ export function noteReports(rows, at, isRelayed = false) {
   }
 }
 
-/** By id. @param {Map<number, boolean>} isHeard by the verdict: whether the cluster hears each node */
+/** By id. @param {Map<number, boolean>} isHeard by the verdict: whether the cluster hears each board */
 export function reportedBoards(isHeard) {
   const rank = (/** @type {Board} */ board) => board.isFresh ? 0 : board.isFaulty ? 1 : board.isReport ? 2 : 3;
   const boards = [...latest.values()].map(([row, at]) => boardOf(row, at))
     .sort((one, other) => one.id - other.id || rank(one) - rank(other) || other.at - one.at)
     .filter((board, i, all) => board.id !== all[i - 1]?.id);
-  const held = (/** @type {Board} */ board) => [...board.jobs.keys()].filter((job) => holds(board, job));
   for (const board of boards) {
-    // A lock has one holder, so a later report of it outdates this one.
-    board.isFresh &&= !boards.some((other) => other.at > board.at && held(board).some((job) => holds(other, job)));
+    for (const [job, [, ...report]] of board.jobs) {
+      // A lock has one holder, so a later report of it means that this board has switched off.
+      if (!holds(board, job) || !boards.some((other) => other.at > board.at && holds(other, job))) continue;
+      board.jobs.set(job, ["waiting", ...report]);
+      board.outputs = board.outputs.map(([pin, lock, isOn]) => [pin, lock, lock !== job && isOn]);
+    }
     if (board.isFresh || !isHeard.has(board.id)) continue;
     if (!isHeard.get(board.id)) Object.assign(board, boardOf(["other", board.id, NO_ANSWER, true], Date.now()));
-    else if (board.isGone) Object.assign(board, { isGone: false, role: "works, but this page can't reach it" });
+    else if (board.isGone) Object.assign(board, { isGone: false, role: "out of this page's reach" });
   }
   return boards;
 }

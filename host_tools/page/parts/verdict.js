@@ -29,10 +29,11 @@ export class Verdict {
     this.at = began - 1000 * (row?.[1] && row[1] + 1);
   }
 
-  /** Whether the cluster hears each of those nodes, as far as that is known. @param {number[]} nodes */
-  heard(nodes) {
-    const problems = this.isCurrent && this.health.problems?.map(String);
-    return new Map(problems ? nodes.map((id) => [id, !problems.includes(`node ${id},unreachable`)]) : []);
+  /** Whether the cluster hears each of those boards, as far as that is known. @param {number[]} ids */
+  heard(ids) {
+    const problems = this.isCurrent && this.health.problems?.join(";");
+    const isSilent = (/** @type {number} */ id) => new RegExp(`\\b(node|client) ${id},unreachable`).test(problems);
+    return new Map(typeof problems === "string" ? ids.map((id) => [id, !isSilent(id)]) : []);
   }
 
   /** @param {unknown} basis */

@@ -10,7 +10,7 @@ from host_tools.client import Client, ClusterError, schedules
 from tests.host_tools.page.sites import BOARDS
 
 POLL_S = 5  # the page's 3 s, and the time that it allows for a reply (FRESH_MS of reports.js)
-START_S = 10  # in which a board that is plugged in may not answer yet
+START_S = 5  # in which a board that has started may not answer yet
 DEFAULTS = {"every_s": "45", "run_s": "30"}
 # In one call, so that all texts are of one moment
 READ = """
@@ -75,13 +75,13 @@ class Oracle:
         assert "`" not in shown["banner"] + shown["outcome"], shown
 
         now = time.monotonic()
-        self._since = {one: self._since.get(one, now) for one in self._contradictions(shown, now)}
+        self._since = {one: self._since.get(one, now) for one in self._contradictions(shown)}
         self.checks += 1
         for (type_, detail), since in self._since.items():
             self.longest_s[type_] = max(self.longest_s[type_], now - since)
             assert now - since <= POLL_S, (type_, detail, shown)
 
-    def _contradictions(self, shown, now):
+    def _contradictions(self, shown):
         site, stored, pumping = self.site, self._stored, self.site.pumping()
         verdict, badge = shown["verdict"].lower(), shown["badge"]
         yield from (("runs without a pin", board) for board in _running_on(badge) - pumping)
@@ -95,7 +95,7 @@ class Oracle:
             line = shown["boards"].get(str(board), "")
             if line.endswith(": off" if board in pumping else ": on"):
                 yield "wrong pin", (board, board in pumping)
-            is_up = board not in site.off and now - site.changed_at[board] > START_S
+            is_up = site.up_s(board) > START_S
             if is_up and ("doesn't answer" in line or f"board {board} doesn't answer" in verdict):
                 yield "silent though it runs", board
             if board in site.off and re.search("leader|follower", line):

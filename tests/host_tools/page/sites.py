@@ -1,6 +1,7 @@
 """Three boards with the starter, whose plugs a test pulls and whose pins it reads."""
 
 import json
+import socket
 import time
 from contextlib import contextmanager, suppress
 
@@ -19,18 +20,25 @@ STARTER = STARTER.replace('node.settings["pin"]', str(PIN))
 
 
 class Site:
-    """off, cut: the boards without power, and without links. changed_at: by board."""
+    """off, cut: the boards without power, and without links."""
 
     def __init__(self, browser, file):
         self.browser, self.owner, self.file = browser, Owner(browser), file
-        self.off, self.cut, self.changed_at = set(), set(), dict.fromkeys(BOARDS, 0)
+        self.off, self.cut, self._started_at = set(), set(), {}
         self.owner.look_with(PHONE)
 
     def plug(self, board, is_on):
         if is_on == (board in self.off):
             self._plug(board, is_on)
             self.off ^= {board}
-            self.changed_at[board] = time.monotonic()
+            self._started_at.pop(board, None)
+
+    def up_s(self, board):
+        """Since it was seen to have started. That takes long on a busy machine."""
+        now = time.monotonic()
+        if board not in self.off | self._started_at.keys() and self._has_started(board):
+            self._started_at[board] = now
+        return now - self._started_at.get(board, now)
 
     def restore(self):
         for board in BOARDS:
@@ -53,7 +61,6 @@ class Viewed(Site):
     def sever(self, board):
         """board: 0 mends all links."""
         self._do("sever", pairs=[[board, other] for other in BOARDS if board not in (0, other)])
-        self.changed_at |= dict.fromkeys(self.cut, time.monotonic())
         self.cut = self.cut | {board} if board else set()
 
     def restore(self):
@@ -69,6 +76,9 @@ class Viewed(Site):
             while not isinstance(reply := json.loads(view.recv(PATIENCE_S)), dict):
                 pass
         assert not reply.get("error")
+
+    def _has_started(self, board):
+        return self._level(board) is not None
 
     def _level(self, board):
         with suppress(OSError, ValueError):
@@ -95,6 +105,10 @@ class Served(Site):
     def _plug(self, board, is_on):
         plugged = self.desk.boards[board - 1]
         plugged.plug_in() if is_on else plugged.unplug()
+
+    def _has_started(self, board):
+        with suppress(OSError), socket.create_connection(self._addresses[board - 1], 1):
+            return True
 
     def _level(self, board):
         return level(self.desk.boards[board - 1].flash.path, PIN)
