@@ -191,7 +191,12 @@ def test_boards_that_swap_their_addresses_are_found_again(browser, board):
         board.state, other.state = other.state, board.state
         board.challenge, other.challenge = other.challenge, board.challenge
 
-        Owner(browser).sees("#source", f"From board 1, at 127.0.0.1:{other.server_port}")
+        # Either board may be the first that the page finds, and then serves it.
+        moved = {1: other.server_port, 2: board.server_port}
+        sources = [f"From board {id}, at 127.0.0.1:{port}." for id, port in moved.items()]
+        browser.wait(lambda: browser.text("#source") in sources)
+        Owner(browser).sees(".board[data-board='1']", "leader")
+        Owner(browser).sees(".board[data-board='2']", "looks for a leader")
 
 
 def test_controls_suit_a_phone_and_a_keyboard(browser, board):
