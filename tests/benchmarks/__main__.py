@@ -17,6 +17,7 @@ from rich.table import Table
 from host_tools import micropython
 from host_tools.raftlib import FIRMWARE
 from tests.benchmarks import (
+    commands,
     desk,
     edits,
     flash,
@@ -66,11 +67,19 @@ TARGETS = {
     "failover.p99_ms": 400,
     "commit.cpython.round_trips": 6,
     "pauses.status_ms.20000": 50,
+    "pauses.items_ms.20000": 20,
     "rolling.failed": 0,
     "rolling.pause_ms.kill": 600,
     "rolling.pause_ms.transfer": 100,
     "edits.esp32_generic.p90_cpu_s": 3,
     "edits.esp32_psram.p90_cpu_s": 3,
+    "commands.help.ms.small": 100,
+    "commands.get.ms.small": 80,
+    "commands.export.ms.large": 500,
+    "commands.first_check.ms.small": 3000,
+    "commands.next_check.ms.small": 1000,
+    "commands.simulate.ms.small": 6000,
+    "commands.worst_growth": 10,  # as its input
     "fleet.commit_ratio": 1.5,
     "view.server_cores": 0.2,
     "view.run_mb_per_10_minutes": 5,
@@ -141,6 +150,7 @@ BENCHMARKS: dict[str, Callable[[], dict[str, float]]] = {
     "flood": flood.measure,
     "updates": updates.measure,
     "edits": edits.measure,
+    "commands": commands.measure,
     "view": view.measure,
 }
 
