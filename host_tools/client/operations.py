@@ -92,17 +92,23 @@ def get_many(
     """
     missing = deque(key for key in dict.fromkeys(wanted) if 0 < len(key) <= kv.MAX_KEY)
     found: dict[bytes, bytes] = {}
-    while len(missing) > 1:
-        request = Request(messages.READ, requests.read(_batch_query(missing)), deadline)
-        result = yield request
-        if result is None:
-            raise _unread(asks, request)
-        for record in _records_in(result):
-            key = missing.popleft()
-            found |= {key: record[1 + len(key) :]} if record else {}
-    for key in missing:
-        if (value := (yield from get(asks, key, 0, deadline))) is not None:
-            found[key] = value
+    while missing:
+        found |= yield from get_next(asks, missing, deadline)
+    return found
+
+
+def get_next(
+    asks: Exchange, missing: deque[bytes], deadline: float = 0.0
+) -> Steps[dict[bytes, bytes]]:
+    """Remove the keys that one request can read. Returns the values of those that exist."""
+    if len(missing) == 1:  # A board then needn't load the code for batches.
+        value = yield from get(asks, key := missing.pop(), 0, deadline)
+        return {} if value is None else {key: value}
+    found = {}
+    for record in _records_in((yield from _read(asks, _batch_query(missing), deadline))):
+        key = missing.popleft()
+        if record:
+            found[key] = record[1 + len(key) :]
     return found
 
 

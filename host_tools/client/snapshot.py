@@ -1,6 +1,6 @@
 """Reads many keys as they were at one log index, while writes go on.
 
-Nodes have no such query. So a watch begins at some index, the keys are read one by one, and the
+Nodes have no such query. So a watch begins at some index, the keys are read in batches, and the
 watch is followed to an index after the last read. A key that changed meanwhile has its last change;
 every other key had the same value throughout.
 """
@@ -8,6 +8,7 @@ every other key had the same value throughout.
 # mypy: allow-untyped-calls
 
 import itertools
+from collections import deque
 from dataclasses import dataclass, field
 
 from host_tools.client import expiring, operations
@@ -70,11 +71,12 @@ def _read(asks: Exchange, prefix: bytes, with_ttls: bool) -> Steps[Snapshot]:
 
 def _values(asks: Exchange, prefix: bytes, log: "_ChangeLog") -> Steps[Values]:
     values: Values = {}
-    for key in (yield from operations.keys(asks, prefix)):
+    missing = deque((yield from operations.keys(asks, prefix)))
+    while missing:
         log.check()
         if not asks.is_owner:
             yield Question(deadline=asks.now() + READ_PAUSE_S)
-        values[key] = yield from operations.get(asks, key, 0)
+        values |= yield from operations.get_next(asks, missing)
     return values
 
 

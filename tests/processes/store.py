@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from collections import deque
 from collections.abc import Callable
 from pathlib import Path
 
@@ -52,8 +53,11 @@ class Store(LocalCluster):
 
 
 def after_reading(monkeypatch: pytest.MonkeyPatch, call: Callable[[bytes], object]) -> None:
-    """Call it with each key that any client has read."""
-    get = operations.get
+    """Call it with each key that any client has read. A batch then has only one key."""
+    get, get_next = operations.get, operations.get_next
+
+    def singly(asks, missing, deadline=0.0):
+        return get_next(asks, deque([missing.popleft()]), deadline)
 
     def hooked(asks, key, node, deadline=0.0):
         value = yield from get(asks, key, node, deadline)
@@ -61,3 +65,4 @@ def after_reading(monkeypatch: pytest.MonkeyPatch, call: Callable[[bytes], objec
         return value
 
     monkeypatch.setattr(operations, "get", hooked)
+    monkeypatch.setattr(operations, "get_next", singly)

@@ -3,7 +3,6 @@
 import itertools
 import json
 import threading
-from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -156,8 +155,7 @@ def test_ten_times_the_keys_take_ten_times_the_requests(
         assert 2 * keys <= len(requests) <= 2 * keys + 10
         requests.clear()
         assert len(values_in(desk.export())) == keys
-        kinds = Counter(request.kind for request in requests)
-        assert keys <= max(kinds.values()) <= 1.05 * keys + 10 and kinds.total() <= 1.2 * keys + 20
+        assert len(requests) <= keys / 10 + 20  # It reads them in batches.
 
 
 def test_import_lists_its_changes_and_prunes_only_the_exported_prefix(desk: Store) -> None:
