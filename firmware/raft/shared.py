@@ -56,9 +56,16 @@ class Dict:
         return list(iter(self))
 
     def values(self):
+        if IS_CPYTHON:
+            return [value for _, value in self.items()]
         return [self[key] for key in self]
 
     def items(self):
+        if IS_CPYTHON:  # A computer may have so many keys that a query for each takes too long.
+            from raft.values.local_keys import stored_items
+
+            if (items := stored_items(self._node, self._prefix)) is not None:
+                return items
         return [(key, self[key]) for key in self]
 
     def local(self, key, default=None):

@@ -10,6 +10,9 @@ from raft.interpreter import IS_CPYTHON
 
 PLAIN_DEPTH = 100  # No parser runs out of stack at this nesting under CPython.
 
+if IS_CPYTHON:
+    _decode = getattr(json, "JSONDecoder")().raw_decode  # noqa: B009 - MicroPython has none
+
 
 def write_value(value: object) -> bytes:
     """Raises TypeError for what JSON can't say, and ValueError for bytes that are no text."""
@@ -55,7 +58,11 @@ def read_value(data: bytes) -> object:
         return default
     if IS_CPYTHON and default is not data and data.count(b"[") + data.count(b"{") < PLAIN_DEPTH:
         try:
-            return json.loads(str(default))  # It is much faster, and agrees on all that it accepts.
+            # It is much faster, and agrees on all that it accepts.
+            text = str(default).strip(" \t\r\n")
+            value, end = _decode(text)
+            if end == len(text):
+                return value
         except ValueError:
             pass
     try:

@@ -45,6 +45,20 @@ def count_texts(node: "Node", prefix: str) -> int:
     return _length(texts(node, prefix))
 
 
+def stored_items(node: "Node", prefix: str) -> "list[tuple[str, object]] | None":
+    """The keys and their values, straight from the store; None if that may not be the latest."""
+    from raft.values.json_text import read_value
+
+    store = _store(node)
+    if IS_CLIENT or not store or node._is_behind():
+        return None
+    items = []
+    for text in texts(node, prefix):
+        key = (prefix + text).encode()
+        items.append((text, read_value(store.get(b"%c%s" % (len(key), key)))))
+    return items
+
+
 def _length(items: "Iterable") -> int:
     count = 0
     for _ in items:

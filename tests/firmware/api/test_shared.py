@@ -125,6 +125,18 @@ def test_a_dict_reads_like_one() -> None:
     assert done(settings.get("d")) is None and done(settings.get("d", 5)) == 5
 
 
+def test_items_are_what_each_key_reads_as() -> None:
+    settings, cluster = dict_of()
+    texts = b"1,2", b" [1] \n", b"[1", b"2]", b"", b"\xff", b"NaN", b'"\xc3\xa9" x', b"1\x0c"
+    for number, text in enumerate(texts):
+        cluster.put(b"settings/\xc3\xa9%d" % number, text)
+    cluster.put(b"settings/\xff", b"0")
+
+    assert settings.items() == [(key, settings[key]) for key in settings]
+    assert settings.values()[:6] == ["1,2", [1], "[1", "2]", "", b"\xff"]
+    assert settings.values()[6:] == ["NaN", '"\xe9" x', "1\x0c"]
+
+
 def test_a_long_dict_has_all_its_keys() -> None:
     names = ["k%03d" % i for i in range(200)]
     settings, _ = dict_of()
