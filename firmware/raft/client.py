@@ -249,7 +249,9 @@ class Client:
                     if not had_no_effect(result, abs(ticks_diff(ticks_ms(), first_began))):
                         break
                     data = None
-            pause_ms = max(LISTEN_MS, min(due_ms, self.timeout_ms) - passed_ms)
+            # A new leader's first entry ends this sleep, so an outage needs few polls.
+            poll_ms = due_ms if node.core.leader else passed_ms + RESEND_MS
+            pause_ms = max(LISTEN_MS, min(poll_ms, self.timeout_ms) - passed_ms)
             await sleep_in(node.service.sleepers, pause_ms)
             passed_ms = ticks_diff(ticks_ms(), began)
             wait = wait and not node.is_stopped()
