@@ -1,4 +1,7 @@
-"""The library of the firmware, for the host."""
+"""The library of the firmware, for the host.
+
+Every command imports this, so it leaves out the modules that import asyncio, which takes long.
+"""
 
 import ast
 import sys
@@ -17,7 +20,7 @@ from raft.daytime import clock, spelling, timetable
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw, sync, sync_folder
-from raft.locks import hold_format, locking
+from raft.locks import hold_format
 from raft.locks import holds as hold_review
 from raft.refusals import StoreError
 from raft.schedules import control, decision, history, interval, leads, ledger
@@ -25,7 +28,7 @@ from raft.server import admin, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form
 from raft.settings import publish as setting_publish
-from raft.settings import reading, reading_form, reading_keys, sensors
+from raft.settings import reading_form, reading_keys, sensors
 from raft.settings import rules as setting_rules
 from raft.storage import files as log_files
 from raft.storage import repair, sector
@@ -78,7 +81,6 @@ __all__ = [
     "limits",
     "listing",
     "loader",
-    "locking",
     "log_files",
     "machines",
     "members",
@@ -86,7 +88,6 @@ __all__ = [
     "node_parameters",
     "padded",
     "read_note",
-    "reading",
     "reading_form",
     "reading_keys",
     "records",
@@ -114,10 +115,16 @@ __all__ = [
 ]
 
 
-@cache
 def node_parameters(method: str) -> tuple[str, ...]:
     """The named parameters of that method of an app's node; empty if there is no such method."""
+    return _parameters().get(method, ())
+
+
+@cache
+def _parameters() -> dict[str, tuple[str, ...]]:
+    found: dict[str, tuple[str, ...]] = {}
     for node in ast.walk(syntax.parse((FIRMWARE / "raft" / "program.py").read_bytes())):
-        if isinstance(node, ast.FunctionDef) and node.name == method:
-            return tuple(arg.arg for arg in node.args.args[1:] + node.args.kwonlyargs)
-    return ()
+        if isinstance(node, ast.FunctionDef):
+            named = node.args.args[1:] + node.args.kwonlyargs
+            found.setdefault(node.name, tuple(arg.arg for arg in named))
+    return found

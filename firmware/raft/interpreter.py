@@ -14,7 +14,6 @@ MAX_EMPTY: empty datagrams in a row that a socket may give without being closed:
 in one.
 """
 
-import asyncio
 import gc
 import os
 import sys
@@ -49,6 +48,7 @@ on_stopped_clock: list = []  # a board's functions that reset it; the last one i
 forgotten = [0]  # counts unloaded modules; add `len(sys.modules)` to count all imports
 
 if sys.implementation.name == "micropython":
+    import asyncio
     from asyncio import core as _core
 
     # On a board, what it may grow by is counted as free. Without PSRAM that is less than 512 KB.
@@ -205,7 +205,6 @@ if sys.implementation.name == "micropython":
     NAME = "MicroPython %d.%d.%d" % sys.implementation.version[:3]
 else:
     import functools
-    import traceback
 
     HAS_PSRAM = True
     SMALL_HEAP = False
@@ -217,9 +216,13 @@ else:
         return later - earlier
 
     def sleep_ms(ms):
+        import asyncio  # here: it takes long to import, and a blocking client does without
+
         return asyncio.sleep(ms / 1000)
 
     def print_exception(e):
+        import traceback
+
         traceback.print_exception(e, file=sys.stdout)
 
     def free_heap():
@@ -246,6 +249,8 @@ else:
 
     async def serve(endpoint, handle):
         """Call `handle()` whenever `endpoint.socket` has something to read; for ever."""
+        import asyncio
+
         # From the loop's own callback: a task that waits would wake one turn of it later.
         loop = asyncio.get_running_loop()
         while True:

@@ -1,12 +1,19 @@
-"""The command `raftctl`."""
+"""The command `raftctl`.
 
-import errno
+Imports take most of a short command's time. So this module loads the client and a command's module
+only when that command runs, and the help loads neither.
+"""
+
+import atexit
+import gc
 import keyword
+import re
 import signal
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 import click
@@ -14,13 +21,8 @@ import click
 from host_tools import compat
 from host_tools.cli import make_advice
 from host_tools.cli.examples import epilog
-from host_tools.cli.options import NOT_COMMITTED, NOT_POSSIBLE, UNKNOWN, Failure
-from host_tools.client import NotCommitted, Refused, Unknown
-from host_tools.config.tomlfile import FileError
-from host_tools.version import version
 
-# Section of the help, command -> its module in host_tools/commands, loaded when it is needed:
-# `node` starts at once.
+# Section of the help, command -> its module in commands/
 SECTIONS = {
     "First steps": {
         "demo": "demo",
@@ -89,9 +91,10 @@ Exit status:
 
 
 class Commands(click.Group):
-    """Knows where each command is, and which exit code belongs to which failure."""
+    """Knows where each command is."""
 
     def main(self, *args: Any, **options: Any) -> Any:
+        atexit.register(gc.freeze)  # Collections at the exit took a quarter of a short command.
         compat.prepare_streams()
         # On Windows, click would expand *, ~ and %NAME% in keys and values, even quoted ones.
         options.setdefault("windows_expand_args", False)
@@ -108,29 +111,15 @@ class Commands(click.Group):
         width = max(map(len, COMMANDS))
         left = formatter.width - width - 4  # two columns before the name, two behind it
         for section, names in SECTIONS.items():
-            rows = [(name.ljust(width), _command(name).get_short_help_str(left)) for name in names]
+            rows = [(name.ljust(width), _outline(name).get_short_help_str(left)) for name in names]
             with formatter.section(section):
                 formatter.write_dl(rows)
 
     def invoke(self, ctx: click.Context) -> object:
-        try:
+        from host_tools.cli.failures import as_failures
+
+        with as_failures():
             return super().invoke(ctx)
-        except Refused as e:
-            raise Failure(str(e), NOT_POSSIBLE) from e
-        except NotCommitted as e:
-            raise Failure(str(e), NOT_COMMITTED) from e
-        except Unknown as e:
-            raise Failure(str(e), UNKNOWN) from e
-        except FileError as e:
-            raise Failure(str(e), NOT_POSSIBLE) from e
-        except UnicodeError as e:  # without what it was, which may be a password
-            raise Failure(
-                "an argument isn't valid UTF-8: set the terminal's encoding to UTF-8", NOT_POSSIBLE
-            ) from e
-        except OSError as e:
-            if e.errno == errno.EPIPE:  # as of `head`, when it has read enough
-                raise
-            raise Failure(str(e), NOT_POSSIBLE) from e
 
 
 @contextmanager
@@ -145,15 +134,37 @@ def _exiting_at_sigterm() -> Iterator[None]:
 
 def _command(name: str) -> click.Command:
     module = import_module(f"host_tools.cli.commands.{COMMANDS[name]}")
-    command: click.Command = getattr(module, f"{name}_" if keyword.iskeyword(name) else name)
+    command: click.Command = getattr(module, _function(name))
     command.epilog = epilog(name)
     return command
+
+
+def _function(name: str) -> str:
+    return f"{name}_" if keyword.iskeyword(name) else name
+
+
+def _outline(name: str) -> click.Command:
+    """A command that has only the docstring of that one, which is read from its source."""
+    source = (Path(__file__).with_name("commands") / f"{COMMANDS[name]}.py").read_text("utf-8")
+    found = re.search(rf'\ndef {_function(name)}\(.*?"""(.*?)"""', source, re.DOTALL)
+    return click.Command(name, help=found[1]) if found else _command(name)
+
+
+def _print_version(ctx: click.Context, option: click.Parameter, is_given: bool) -> None:
+    if is_given and not ctx.resilient_parsing:
+        from host_tools.version import version
+
+        click.echo(f"raftctl {version()}")
+        ctx.exit()
 
 
 @click.command(
     cls=Commands, context_settings={"help_option_names": ["-h", "--help"]}, epilog=EXIT_STATUSES
 )
-@click.version_option(version(), message="raftctl %(version)s")
+@click.option(
+    "--version", is_flag=True, is_eager=True, expose_value=False, callback=_print_version,
+    help="Show the version and exit.",
+)  # fmt: skip
 def main() -> None:
     """Run, monitor and use a Raft cluster of ESP32 boards, or of processes on this machine.
 

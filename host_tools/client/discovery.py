@@ -12,8 +12,6 @@ import sys
 from collections.abc import Iterable, Iterator
 from ipaddress import IPv4Interface
 
-import ifaddr
-
 from host_tools.client.hints import Hints
 from host_tools.config.cluster import BROADCAST
 from host_tools.raftlib import access, client_codec, draw, messages
@@ -41,6 +39,8 @@ def own_networks() -> Iterator[str]:
 
     255.255.255.255 goes to one of them, that of the default route; without one, to none.
     """
+    import ifaddr  # It takes long to import, and known addresses need no search.
+
     for adapter in ifaddr.get_adapters():
         for address in adapter.ips:
             if address.is_IPv4:

@@ -19,11 +19,11 @@ from host_tools.client.schedules import Job, Record, Run
 from host_tools.client.status import Status, Statuses, parsed
 from host_tools.raftlib import (
     control,
+    counters,
     history,
     hold_format,
     hold_review,
     kv,
-    locking,
     messages,
     records,
     requests,
@@ -70,7 +70,7 @@ def _recorded(client: Client, seen: Statuses) -> list[Job]:
 
 def holder_of(lock: bytes | None) -> int:
     """The board that a lock's value names; 0: none."""
-    return int(locking.holder_in(lock)[1])
+    return int(counters.holder_in(lock)[1])
 
 
 def holds_of(client: Client, name: str) -> list[int] | None:
@@ -142,7 +142,7 @@ def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:
     while True:
         lock = client.get(name)
         found = control.runs(value, lock)
-        is_dated = locking.holder_in(lock)[2] or not found or found[0]["utc"]
+        is_dated = counters.holder_in(lock)[2] or not found or found[0]["utc"]
         if is_dated or not awaits_holder or client._asks.now() >= end:
             break
         client._sleep(POLL_S)

@@ -11,7 +11,7 @@ from host_tools.client.pending import Steps
 from host_tools.client.protocol import Exchange
 from host_tools.client.settings import Row
 from host_tools.client.status import NO_STATUS, Status, Statuses
-from host_tools.raftlib import reading, reading_form, sensors
+from host_tools.raftlib import reading_form, sensors
 from host_tools.raftlib import reading_keys as rules
 
 FIELDS = "name", "unit", "min", "max", "max_age_s"
@@ -59,10 +59,12 @@ def read(asks: Exchange, seen: Statuses) -> Steps[list[Reading]]:
         if seen.get(board, NO_STATUS).has_value(rows[board].index(row))
     }
     stored = yield from operations.get_many(asks, keys.values())
+    from raft.settings.reading import sample_in  # See raftlib.py.
+
     found = []
     for row in dict.fromkeys(row for board in boards for row in rows[board]):
         own = tuple(board for board in boards if row in rows[board])
-        value, source, _ = reading.sample_in(row, stored.get(keys[row]) if row in keys else None)
+        value, source, _ = sample_in(row, stored.get(keys[row]) if row in keys else None)
         found.append(Reading(row, own, value, source or None))
     return sorted(found, key=lambda one: (one.name, len(one.boards)))
 

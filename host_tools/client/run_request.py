@@ -10,7 +10,7 @@ from host_tools.client import busy, jobs, schedules
 from host_tools.client.jobs import CAS_ATTEMPTS, CONTENDED, POLL_S
 from host_tools.client.pending import ClusterError, NotCommitted, Refused, Unknown
 from host_tools.client.schedules import Record
-from host_tools.raftlib import control, hold_format, locking
+from host_tools.raftlib import control, counters, hold_format
 
 if TYPE_CHECKING:
     from host_tools.client.sync import Client
@@ -163,7 +163,7 @@ class _Request:
         return bool(holds[hold_format.STOP]) or self._waited_under == self._fencing_number()
 
     def _fencing_number(self) -> int:
-        return int(locking.holder_in(self._client.get(self._name))[0])
+        return int(counters.holder_in(self._client.get(self._name))[0])
 
     def _read(self) -> bytes | None:
         value = self._client.get(self._key)

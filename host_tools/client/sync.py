@@ -15,7 +15,6 @@ many copies of it are sent: each carries the client's session and its number in 
 import os
 import time
 from collections.abc import Callable, Iterable
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -230,6 +229,7 @@ class Client(Asking):
 
     def _client_statuses(self, timeout: float) -> dict[int, dict[str, Any]]:
         """Of the client boards that are awake and answer. A credential reaches none."""
+        from concurrent.futures import ThreadPoolExecutor  # It takes long to import.
 
         def request(board: int) -> dict[int, dict[str, Any]]:
             try:

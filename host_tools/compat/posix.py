@@ -4,7 +4,6 @@ import sys
 
 assert sys.platform != "win32"
 
-import asyncio
 import fcntl
 import math
 import os
@@ -172,6 +171,8 @@ def unlock_folder(lock: int) -> None:
 
 def on_stop_signals(callback: Callable[[], object]) -> None:
     """From now on, Ctrl-C and SIGTERM make the running event loop call this."""
+    import asyncio  # It takes long to import, and most commands don't need it.
+
     for number in (signal.SIGINT, signal.SIGTERM):
         asyncio.get_running_loop().add_signal_handler(number, callback)
 

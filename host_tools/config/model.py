@@ -9,8 +9,6 @@ from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-import tomlkit
-
 from host_tools.config.board_settings import BoardSettings
 from host_tools.config.tomlfile import FileError
 from host_tools.raftlib import udp
@@ -188,7 +186,7 @@ class Clock:
         return table | ({"server": False} if self.has_no_server else {})
 
     def to_toml(self) -> str:
-        return CLOCK + tomlkit.dumps({"clock": self.table()}) if self.table() else ""
+        return CLOCK + _as_toml({"clock": self.table()}) if self.table() else ""
 
 
 @dataclass(frozen=True)
@@ -356,7 +354,7 @@ class Cluster:
         if not app or self.dead != Dead():
             text += DEAD.format(dead=self.dead, remove=str(self.dead.remove).lower())
         text += self.clock.to_toml()
-        table = APP + tomlkit.dumps({"app": app}) if app else ""
+        table = APP + _as_toml({"app": app}) if app else ""
         if self.has_boards:
             text += (table or APP + NO_APP) + NODES + BOARD_NODES
         else:
@@ -381,8 +379,14 @@ def node_text(member: Member) -> str:
     return text
 
 
+def _as_toml(tables: dict[str, Any]) -> str:
+    import tomlkit  # It takes long to import, and most commands only read the file.
+
+    return tomlkit.dumps(tables)
+
+
 def _quoted(text: str) -> str:
-    return tomlkit.string(text).as_string()
+    return _as_toml({"text": text}).removeprefix("text = ").removesuffix("\n")
 
 
 def _node_config(member: Member) -> dict[str, Any]:

@@ -3,8 +3,6 @@
 import re
 import warnings
 
-import tzlocal
-
 from host_tools.config import timezones
 from host_tools.config.model import ESPNOW, SNTP_PORT, TIME_SERVER, Clock, Cluster
 
@@ -21,6 +19,8 @@ def for_cluster(described: Cluster, kept: Clock) -> Clock:
 
 def local_zone() -> str:
     """This computer's time zone. Empty if that is unknown, or has no rule that a board can keep."""
+    import tzlocal  # Only a new file needs it.
+
     try:
         with warnings.catch_warnings(action="ignore"):
             name = tzlocal.get_localzone_name() or ""

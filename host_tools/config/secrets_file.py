@@ -8,12 +8,9 @@ import errno
 import os
 import re
 import stat
-import tempfile
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
-
-import tomlkit
 
 from host_tools.config import tomlfile
 from host_tools.config.tomlfile import FileError, Table
@@ -117,6 +114,8 @@ def has_permissions(file: Path) -> bool:
     They haven't on a Windows drive under WSL, on exFAT and many network shares: whatever mode a
     file is made with, or is given, it has that of all others.
     """
+    import tempfile
+
     try:
         with tempfile.NamedTemporaryFile(dir=file.resolve().parent) as probe:
             return not is_open(Path(probe.name))
@@ -126,6 +125,8 @@ def has_permissions(file: Path) -> bool:
 
 def save(file: Path, secrets: Secrets) -> None:
     """Write it; what else stands in the file is kept. Raises SecretsError."""
+    import tomlkit  # It takes long to import, and most commands only read the file.
+
     text = HEAD
     if file.exists():
         text = tomlfile.read_text(file, ABSENT, SecretsError)

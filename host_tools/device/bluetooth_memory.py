@@ -11,8 +11,6 @@ each table exactly once.
 import hashlib
 import struct
 
-from esptool.bin_image import LoadFirmwareImage
-
 from host_tools.device import firmware_image
 
 CHIP = "esp32"
@@ -55,6 +53,8 @@ def release(application: bytes) -> bytes:
     It stays unchanged if it is for another chip or for PSRAM, if it is damaged or signed, or if a
     table doesn't occur exactly once, in a data segment.
     """
+    from esptool.bin_image import LoadFirmwareImage  # See firmware_image.py.
+
     is_plain = firmware_image.chip(application) == CHIP and not firmware_image.variant(application)
     if not is_plain or not firmware_image.is_whole(application, CHIP):
         return application

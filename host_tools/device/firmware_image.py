@@ -6,9 +6,6 @@ the ROM of its chip looks for the first. Beside it people have a lot else of the
 
 import struct
 
-from esptool import CHIP_DEFS
-from esptool.bin_image import LoadFirmwareImage
-
 from host_tools.config.boards import FIRMWARE_OFFSETS, SPIRAM, SPIRAM_OCT
 from host_tools.config.partitions import APP, SECTOR_BYTES
 from host_tools.device import partition_table
@@ -41,6 +38,8 @@ TEXT_BYTES = 64  # so many without a control character are a text, or the beginn
 
 def chip(image: bytes) -> str:
     """What an image is for, as in board.toml."""
+    from esptool import CHIP_DEFS  # It takes long to import, and simulations don't need it.
+
     if int.from_bytes(image[FIRST_ADDRESS], "little") in ESP8266_RAM:
         return "esp8266"
     number = int.from_bytes(image[CHIP_ID], "little")
@@ -55,6 +54,8 @@ def variant(image: bytes) -> str:
 
 def is_whole(image: bytes, name: str) -> bool:
     """Whether esptool reads it to its end as one for that chip, with its checksum and hash."""
+    from esptool.bin_image import LoadFirmwareImage
+
     try:
         read = LoadFirmwareImage(name, image)
         whole: bool = read.checksum == read.calculate_checksum()

@@ -7,7 +7,7 @@ A counter, a setting or a date can look the same, so the shape alone never makes
 import re
 
 from host_tools.config.cluster import MAX_NODE
-from host_tools.raftlib import counters, kv, locking
+from host_tools.raftlib import counters, kv
 
 GAP = 1_000_000  # more than a lock is expected to have issued since the export
 MAX_NUMBER = 999_000_000  # a lock's number has 9 digits, and must be able to go on
@@ -39,7 +39,7 @@ def owner(value: bytes | None) -> bytes:
 def board(value: bytes | None) -> int | None:
     """The id of the board whose app holds the lock with that value."""
     is_command = _COMMAND_OWNER.fullmatch(owner(value))  # A host's name may be a number.
-    return None if is_command else locking.holder_in(value)[1] or None
+    return None if is_command else counters.holder_in(value)[1] or None
 
 
 def has_generated_owner(value: bytes | None) -> bool:

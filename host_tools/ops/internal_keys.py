@@ -15,7 +15,7 @@ from host_tools.raftlib import (
     kv,
     ledger,
     padded,
-    reading,
+    reading_keys,
     setting_rules,
 )
 
@@ -72,15 +72,17 @@ def _total_bytes(asks: Exchange, boards: Mapping[int, Status]) -> Steps[int]:
         # Any job or reading in the store may be that of a board which hasn't reported its own.
         listed = yield from operations.keys(asks, b"")
         jobs |= _names_under(JOB_PREFIXES, listed)
-        sensors |= _names_under((reading.PREFIX, reading.SENSORS), listed)
+        sensors |= _names_under((reading_keys.PREFIX, reading_keys.SENSORS), listed)
         of_outputs = [key for key in listed if key.startswith(hold_format.ON_PREFIX)]
         keys |= {key for key in of_outputs if key.rpartition(b"/")[2] in jobs}
     pages = yield from operations.items(asks, setting_rules.PAGES)
     declared = settings.current(asks, settings.declared_in(pages), boards)
     keys |= {*jobs, clock.KEY, setting_rules.FORMAT_KEY, *(one.key for one in declared)}
     keys |= {prefix + name for prefix in JOB_PREFIXES for name in jobs}
-    keys |= {prefix + name for prefix in (reading.PREFIX, reading.SENSORS) for name in sensors}
-    keys.update((yield from operations.keys(asks, reading.PAGES)))
+    keys |= {
+        prefix + name for prefix in (reading_keys.PREFIX, reading_keys.SENSORS) for name in sensors
+    }
+    keys.update((yield from operations.keys(asks, reading_keys.PAGES)))
     records = pages | (yield from operations.get_many(asks, sorted(keys)))
     return sum(kv.KEY_RAM_BYTES + len(key) + len(value) for key, value in records.items())
 
@@ -114,7 +116,7 @@ def for_backup(
 
 def readable(key: bytes, value: bytes) -> bytes:
     """For a listing: some internal values are binary, and would garble a terminal."""
-    if key.startswith(reading.SENSORS) and readings.is_record(key, value):
+    if key.startswith(reading_keys.SENSORS) and readings.is_record(key, value):
         return b"(binary: `raftctl status` names the sensors that have failed)"
     is_history = key.startswith(history.PREFIX) and history.is_history(value)
     return b"(binary: `raftctl jobs NAME` shows these runs)" if is_history else value

@@ -316,6 +316,7 @@ class Boot:
             "IS_CLIENT": board.member.is_client, "SMALL_HEAP": is_small, "HAS_PSRAM": not is_small,
             "WAKES_LATE": False, "JOINS_DATAGRAMS": True, "MAX_EMPTY": 8,
             "ticks_ms": time.ticks_ms, "ticks_diff": time.ticks_diff,
+            "sleep_ms": self.importer.module("asyncio").sleep_ms,
             "read_into": lambda socket, buffer: socket.readinto(buffer),
             "free_heap": lambda: FREE_BYTES if is_small else None,
             "print_exception": self.print_exception, "forget": self._forget, "unload": self._unload,

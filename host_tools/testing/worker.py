@@ -4,6 +4,7 @@ It reads a pickle of (options, runs, whether to trace) from stdin. It writes pic
 lines of the timeline, then an Outcome or an exception for each run.
 """
 
+import gc
 import os
 import pickle
 import sys
@@ -26,6 +27,7 @@ def main() -> None:
     options, runs, is_traced = pickle.load(sys.stdin.buffer)
     worker = Worker(options, os.fdopen(os.dup(1), "wb"))
     os.dup2(2, 1)
+    gc.freeze()  # Collections needn't visit the imported modules.
     # The app's are findings, and others come of power cuts.
     warnings.filterwarnings("ignore", "coroutine .* was never awaited")
     threading.Thread(target=worker.watch, daemon=True).start()

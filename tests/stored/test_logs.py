@@ -16,13 +16,13 @@ from host_tools.raftlib import (
     ledger,
     padded,
     read_note,
-    reading,
     reading_form,
     sensors,
     setting_rules,
 )
 from host_tools.simulation import Simulation
 from raft.founding.claims import UNMARKED, WRITTEN, own_claim
+from raft.settings.reading import sample_in
 from tests.product.sites import Site, site_of
 from tests.stored.checks import AGE_S, assert_whole
 from tests.stored.contents import LAMP, PAUSE_S, VALVE
@@ -290,7 +290,7 @@ def test_a_reading_and_its_declaration_are_read(garden, release):
     rows = settings.rows_by_board(pages, b"_readings/", reading_form.checked_row)
     row = "air", "C", -40, 60, 60
     assert rows == {id: [row] for id in garden.boards}
-    value, source, _ = reading.sample_in(row, client.get("readings/air"))
+    value, source, _ = sample_in(row, client.get("readings/air"))
     assert value == 21.5 and source in garden.boards
     if has(release, "sensors 1"):
         fields = sensors.sensor_fields(client.get("_sensors/air"))

@@ -11,8 +11,8 @@ the output's time on. The proof may come after the step, unless another output m
 import machine
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.locks.locking import holder_in
 from raft.requests import ClusterError
+from raft.values.counters import holder_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

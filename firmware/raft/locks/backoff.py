@@ -15,7 +15,7 @@ on any board.
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.loader import keep
-from raft.locks.locking import holder_in
+from raft.values.counters import holder_in
 
 FIRST_S = 60  # at most; the first pause is twice as long as the job has run
 MAX_S = 600

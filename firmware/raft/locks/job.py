@@ -6,7 +6,8 @@ from raft import requests
 from raft.consensus.rpc import MAX_NUMBER
 from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.locks.hold_format import CHANGE_MS, NO_HOLDS, REST_S, UNSTABLE_MS, hold_key
-from raft.locks.locking import HELD, LOST, LockLost, Taking, holder_in
+from raft.locks.locking import HELD, LOST, LockLost, Taking
+from raft.values.counters import holder_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -27,7 +27,7 @@ import asyncio
 from raft import requests
 from raft.interpreter import IS_CLIENT, SMALL_HEAP, draw, sleep_ms, ticks_diff, ticks_ms, uncancel
 from raft.requests import ClusterError
-from raft.values.counters import parse_lock
+from raft.values.counters import holder_in
 
 WAITING, ASKING, HELD, LOST, LEAVING = 0, 1, 2, 3, 4
 
@@ -44,13 +44,6 @@ CANCELS = 4  # after so many the node fails, because only a reset ends such a ta
 
 class LockLost(ClusterError):
     """The lock may be another's by now, and what was done under it was broken off."""
-
-
-def holder_in(value) -> tuple:
-    """(fencing number, board, expiry) of a lock's value. The last two are 0 if it has none."""
-    number, owner, expiry = parse_lock(value) or (0, b"", 0)
-    board = owner.split(b"-")[0]
-    return number, int(board) if board != owner and board.isdigit() else 0, expiry
 
 
 def _new_owner(board: int) -> bytes:

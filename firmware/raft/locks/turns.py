@@ -5,7 +5,8 @@ it has held the lock. That needs no replicated state, and a dead board costs the
 """
 
 from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
-from raft.locks.locking import LOOK_MS, READ_MS, holder_in
+from raft.locks.locking import LOOK_MS, READ_MS
+from raft.values.counters import holder_in
 
 SLOT_MS = 1000  # between two boards; a client board may notice a free lock READ_MS late
 FIRST_MS = 800  # in which a client board that has had no turn reads the lock and holds, and asks

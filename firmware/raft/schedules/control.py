@@ -18,9 +18,9 @@ from raft.locks.hold_format import (
     STOP,
     STOPPED_S,
 )
-from raft.locks.locking import holder_in
 from raft.schedules.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history
 from raft.schedules.ledger import ALL_DONE_S
+from raft.values.counters import holder_in
 
 MAX_PAUSE_S = 366 * 24 * 3600
 MAX_BOARD = 255

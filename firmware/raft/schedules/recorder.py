@@ -9,7 +9,6 @@ from binascii import crc32
 
 from raft import requests
 from raft.interpreter import IS_CLIENT
-from raft.locks.locking import holder_in
 from raft.schedules.history import (
     ENTRY,
     ENTRY_BYTES,
@@ -21,6 +20,7 @@ from raft.schedules.history import (
     is_history,
 )
 from raft.schedules.ledger import ALL_DONE_S
+from raft.values.counters import holder_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -8,11 +8,11 @@ the lock, and calls the function of each run that `step` has recorded.
 from raft.interpreter import IS_CLIENT, MAY_READ_SENSORS, MAY_USE_CLOCK
 from raft.locks.hold_format import STOP
 from raft.locks.job import POLL_MS, hold
-from raft.locks.locking import holder_in
 from raft.requests import ClusterError
 from raft.schedules.decision import START, WAIT, decide, is_own
 from raft.schedules.ledger import MEMORY_PREFIX, MEMORY_SIZE, NO_MEMORY, PREFIX, Record
 from raft.schedules.view import View
+from raft.values.counters import holder_in
 from raft.values.padded import fields_in, padded
 from raft.wakeup import sleep_in, wake_all
 

@@ -128,6 +128,13 @@ def parse_lock(value):
     return (int(number), last[0], int(until)) if len(last) == 2 else None
 
 
+def holder_in(value) -> tuple:
+    """(fencing number, board, expiry) of a lock's value. The last two are 0 if it has none."""
+    number, owner, expiry = parse_lock(value) or (0, b"", 0)
+    board = owner.split(b"-")[0]
+    return number, int(board) if board != owner and board.isdigit() else 0, expiry
+
+
 def _number(text):
     digits = text[1:] if text[:1] == b"-" else text
     return int(text) if _is_natural(digits, _MAX_DIGITS) else None

@@ -22,7 +22,6 @@ from host_tools.client import Client, schedules
 from host_tools.client.status import NO_STATUS, Fields, Status, parsed
 from host_tools.client.wear import wear
 from host_tools.config.cluster import Cluster
-from host_tools.device import search
 from host_tools.device.crash_record import CRASHES
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import findings, health, majority, page, survey, time_of_day
@@ -182,6 +181,8 @@ def _resting(cluster: Cluster, missing: set[int]) -> Iterator[str]:
     """Why no node runs on boards that are plugged in here."""
     if not (cluster.has_boards and missing):
         return
+    from host_tools.device import search  # It imports esptool, which takes long.
+
     macs = {cluster.nodes[node].mac: node for node in missing}
     for board in search.resting(cluster.folder, macs.keys() - {""}):
         if board.mac in macs and board.ends.count >= CRASHES:

@@ -7,7 +7,8 @@ from types import SimpleNamespace
 import pytest
 
 from raft.locks.job import Job
-from raft.locks.locking import WAITING, LockLost, Taking, holder_in
+from raft.locks.locking import WAITING, LockLost, Taking
+from raft.values.counters import holder_in
 from tests.firmware.locks.bench import FULL, OUTAGE, assert_has, having
 
 

@@ -19,7 +19,7 @@ from host_tools.config.model import Clock
 from host_tools.device.log_parser import parse
 from host_tools.folders import FIRMWARE
 from host_tools.ops import survey
-from host_tools.raftlib import reading, requests
+from host_tools.raftlib import reading_keys, requests
 from host_tools.simulation import Simulation, pins
 from host_tools.simulation.board import Board
 from host_tools.simulation.boot import Boot
@@ -101,7 +101,7 @@ class Site(Pump):
             boards = [board for board in boards if board.id in self._scenario.sensors]
         if event.target == "all":
             return boards
-        sample = self._stored(reading.PREFIX + b"air")
+        sample = self._stored(reading_keys.PREFIX + b"air")
         roles = {
             "source": sample and json.loads(sample)[1],
             "holder": holder_of(self._stored(self._scenario.lock.encode())),

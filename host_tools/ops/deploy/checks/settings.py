@@ -9,7 +9,7 @@ from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.ops import quorum
 from host_tools.ops.restore import shown
-from host_tools.raftlib import node_parameters, reading, setting_form, setting_rules
+from host_tools.raftlib import node_parameters, reading_keys, setting_form, setting_rules
 from host_tools.toolchain.analysis.description import COMPUTED, Description
 
 SHOWN_BYTES = 40  # of a value
@@ -47,7 +47,7 @@ def tidy(described: Cluster, deployed: Mapping[int, Description | None]) -> None
     """Delete the declarations of those boards that now have an app without any, or no app."""
     types = (
         ("setting", setting_rules.PAGES, settings.is_record),
-        ("reading", reading.PAGES, readings.is_record),
+        ("reading", reading_keys.PAGES, readings.is_record),
     )
     if not deployed:
         return
@@ -58,7 +58,7 @@ def tidy(described: Cluster, deployed: Mapping[int, Description | None]) -> None
                 match = re.fullmatch(prefix + settings.PAGE_NUMBERS, key)
                 if match and int(match[1]) in boards and is_record(key, client.get(key) or b""):
                     client.delete(key)
-        if not client.keys(reading.PAGES):
-            for key in client.keys(reading.SENSORS) + client.keys(reading.PREFIX):
+        if not client.keys(reading_keys.PAGES):
+            for key in client.keys(reading_keys.SENSORS) + client.keys(reading_keys.PREFIX):
                 if readings.is_record(key, client.get(key) or b""):
                     client.delete(key)
