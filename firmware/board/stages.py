@@ -42,8 +42,9 @@ if TYPE_CHECKING:
     from board.supervision.tasks import Tasks
     from raft.program import Node
 
-REPLAYED_ENTRIES = 1700  # A start replays at most so many: a full ring has as many of 64 bytes.
-BACKLOG = 100  # A board applies so many entries in a fifth of a second.
+# A start takes about 7 ms to read and apply an entry, so these take no longer than an election.
+REPLAYED_ENTRIES = 200
+BACKLOG = 100  # entries; with more left to apply, a board lets the others campaign first
 CLIENT_GARBAGE = 8192  # bytes between two collections on a client board
 JOIN_MS = 45_000  # for all that radio/retry.py tries with one access point
 JOIN_POLL_MS = 20

@@ -1,6 +1,7 @@
 """What is slow on a chip: a start, a failover beside a board that has just started, a status.
 
-Three deployed boards in virtual time, which charges for the flash as emulated chips do.
+Three deployed boards in virtual time, which charges for the flash as emulated chips do. The longest
+log is that of a full store, with the shortest commands. Short logs cost snapshots, and so wear.
 """
 
 import statistics
@@ -10,19 +11,29 @@ from pathlib import Path
 from tests.boards import callers
 from tests.boards.restarts import Restarting
 
-ENTRIES = 1450  # just before a snapshot is due
+ENTRIES = 2400  # for the wear: two snapshots of a full store
+SPARE = 160  # entries that the failovers add to a log, before a snapshot is due
 CUTS = 8
 POLLS = 10
 
 
 def measure() -> dict[str, float]:
     with tempfile.TemporaryDirectory(prefix="raft-restarts-") as folder:
-        house = Restarting(Path(folder), ENTRIES)
+        house = Restarting(Path(folder))
         try:
-            return _figures(house)
+            figures = {"restarts.commands_per_erase.small_store": _commands_per_erase(house)}
+            house.log_entries(house.fill_store() - SPARE)
+            figures |= _figures(house) | {"restarts.blackout_ms": house.blackout()}
+            return figures | {"restarts.commands_per_erase.full_store": _commands_per_erase(house)}
         finally:
             house.end()
             callers.give_back()
+
+
+def _commands_per_erase(house: Restarting) -> float:
+    before = house.status()["flash"]["written"]
+    house.log_entries(ENTRIES)
+    return ENTRIES / float(house.status()["flash"]["written"] - before)
 
 
 def _figures(house: Restarting) -> dict[str, float]:

@@ -2,10 +2,14 @@
 
 import statistics
 from collections.abc import Callable
+from contextlib import suppress
+from itertools import count
 from pathlib import Path
 
-from host_tools.client import Client
+from host_tools.client import Client, NotCommitted
 from host_tools.device.log_parser import Event, parse
+from host_tools.ops.capacity import Rooms
+from host_tools.raftlib import kv
 from tests.boards import callers
 from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
@@ -14,21 +18,64 @@ from tests.boards.world import Board
 WRITERS = 4
 LOOK_MS = 20
 PATIENCE_MS = 60_000
+ENTRY_BYTES = 32  # in the flash, of the shortest command
 
 
 class Restarting(Greenhouse):
-    """entries: in the log, before anything else happens."""
-
-    def __init__(self, folder: Path, entries: int) -> None:
+    def __init__(self, folder: Path) -> None:
         super().__init__(folder, 3, {})
-        writers = [Caller(self.world, self.add, entries // WRITERS) for _ in range(WRITERS)]
+
+    def log_entries(self, entries: int) -> None:
+        """Write so many of the shortest commands."""
+
+        def write() -> None:
+            with Client(self.described.path, 60) as client:
+                for _ in range(entries // WRITERS):
+                    client.put("s", "")
+
+        writers = [Caller(self.world, write) for _ in range(WRITERS)]
         while not all(writer.is_done for writer in writers):
             self.pass_time(1000)
 
-    def add(self, count: int) -> None:
-        with Client(self.described.path, 60) as client:
-            for _ in range(count):
+    def fill_store(self) -> int:
+        """Let each log begin with a snapshot of a full store, which allows the longest log.
+
+        Returns the number of the shortest commands after which the first snapshot is due.
+        """
+
+        def fill() -> None:
+            with Client(self.described.path, 60) as client:
                 client.add("n")
+                client.put("s", "")
+                with suppress(NotCommitted):
+                    for number in count():
+                        client.put(f"long/{number}", bytes(kv.MAX_VALUE))
+            with Rooms(self.described, 60) as rooms:
+                for node in self.described.nodes:
+                    rooms.compact(node)
+
+        self.do(fill)
+        size = min(status["flash"]["snapshot_bytes"] for status in self.statuses().values())
+        return size * 16 // 18 // ENTRY_BYTES  # see `haste` in compaction.py
+
+    def backlogs(self) -> list[int]:
+        """The entries that each board would replay."""
+        return [one["last"] - one["flash"]["snapshot"] for one in self.statuses().values()]
+
+    def blackout(self) -> int:
+        """Cut all power for a moment; ms until the next write is acknowledged."""
+        for board in self.boards:
+            board.power_off()
+            board.power_on()
+        began, done = self.now, []
+
+        def write() -> None:
+            with Client(self.described.path, 60) as client:
+                client.add("n")
+                done.append(self.now)
+
+        self.do(write)
+        return done[0] - began
 
     @property
     def now(self) -> int:

@@ -86,7 +86,7 @@ def plain(nodes=3, firmware=FIRMWARE, has_psram=False, edit=UNEDITED):
 @pytest.mark.slow
 @pytest.mark.parametrize("how, has_psram", [("deploy", False), ("update", False), ("update", True)])
 def test_rings_that_broken_snapshots_have_filled_recover(how, has_psram):
-    all_at_once = "raft.storage.compaction", "(16 + self.haste)", "16"
+    all_at_once = "raft.storage.compaction", "16 + self.haste", "16"
     wasteful = edited([*MUTANTS["nothing-is-reclaimed"].edits, all_at_once])
     with plain(has_psram=has_psram, edit=wasteful) as scene:
         scene.store_values()

@@ -2,6 +2,9 @@
 
 A leader answers nobody until it has applied its log, which takes a board seconds. Loaded for that
 time only.
+
+A winner hands over only if it has followed another leader since its start. Otherwise all boards may
+have lost power together, and the successor would be replaying too.
 """
 
 from raft.refusals import Refused
@@ -17,7 +20,7 @@ class Replay:
         self._backlog = backlog
         self._node = node
         self._parts = parts
-        self._has_handed_over = False
+        self._may_hand_over = False
         # Others stand first. This one still stands if they don't win, for it may have the only log
         # that can.
         node.core.delay_ms = node.core.election_high
@@ -27,12 +30,14 @@ class Replay:
         if core.log.last - self._node.applied <= self._backlog:
             core.delay_ms = 0
             self._parts.remove(self)
-        elif core.leading and core.commit >= core.leading.own_term_from:  # so a follower answers
+        elif not core.leading:
+            self._may_hand_over = self._may_hand_over or core.leader
+        elif core.commit >= core.leading.own_term_from:  # so a follower answers
             self._hand_over(core)
 
     def _hand_over(self, core) -> None:
-        if not self._has_handed_over:
-            self._has_handed_over = True  # once: after a power cut the others are no quicker
+        if self._may_hand_over:
+            self._may_hand_over = False
             try:
                 core.transfer()
             except Refused:

@@ -10,10 +10,11 @@ SLICE_PAYS_BYTES of them, and more as the ring gets tight. A turn pays only a fe
 is carried over, and paid before the node reads more entries from its sockets (node.py).
 
 A snapshot is due when five eighths of the ring are in use, or earlier if it might not fit. Without
-PSRAM, long values make a node keep room for three. A board also takes one after 1,700 entries, to
-shorten its start, but only if they are six times the size of the last, which bounds the wear. An
-overfull member, a shrinking capacity or an update causes one too. The members' thresholds differ by
-up to an eighth, so that they don't all write at once. A slice has 512 bytes.
+PSRAM, long values make a node keep room for three. A board also takes one after `most_entries`, to
+bound the time of its start, but only once they are as large as the last snapshot. So these
+snapshots about double the wear at worst. An overfull member, a shrinking capacity or an update
+causes one too. The members' thresholds differ by up to an eighth, so that they don't all write at
+once. A slice has 512 bytes.
 
 A follower that receives a snapshot can't learn whether its own last entries are committed. It must
 keep them, and so all later sectors, including those of transfers that were broken off. If no room
@@ -39,7 +40,6 @@ SLICE_PAYS_BYTES, MIN_SLICE_PAYS_BYTES = 256, 32
 # keeps the old value of each key that changes before it is whole.
 PACE_BYTES = 64 if SMALL_HEAP else 256
 PACE_SLICES = 3 if SMALL_HEAP else 1
-LOG_RATIO = 6  # bounds the wear by snapshots that are due because of `most_entries`
 FULL_SHARE = 5, 8  # of the ring: so much in use, and it is time for a snapshot
 
 _MEMBERS_BYTES = 2 + 4 + MAX_BYTES  # of the first chunk
@@ -67,7 +67,7 @@ class Compaction:
 
     restored: whether the machine has the state of the store's snapshot, or a later one.
     wanted: an index; until a snapshot reaches it one is due, however short the log is.
-    most_entries: behind the snapshot, unless they take less than LOG_RATIO times its bytes.
+    most_entries: behind the snapshot, unless they take fewer bytes than it does.
     haste: in sixteenths, how much longer the log counts than it is. It differs between members,
     so that they don't all write a snapshot at the same time (report/incidents.py).
     make_room: None, or called before the code for a snapshot is loaded.
@@ -108,14 +108,16 @@ class Compaction:
         store = self._store
         if store.snapshot.index < self.wanted:
             return True
-        used = store.used_sectors() * (16 + self.haste) // 16
+        sixteenths = 16 + self.haste
+        used = store.used_sectors() * sixteenths // 16
         if used >= store.sectors - RESERVE - self._sectors - self._sectors // 2 - 1:
             # A small heap's long values fill much of the ring: a second try may not fit into it.
             return not (SMALL_HEAP and self._core.log.coming and store.has_room(MAX_PIECE))
         share, of = FULL_SHARE
         snapshot = store.snapshot
-        is_long = (store.last - snapshot.index) * (16 + self.haste) // 16 >= self.most_entries
-        is_long = is_long and used * SECTOR_BYTES >= LOG_RATIO * snapshot.size
+        log_bytes = (store.newest - snapshot.final - 1) * SECTOR_BYTES + store.end
+        is_long = (store.last - snapshot.index) * sixteenths // 16 >= self.most_entries
+        is_long = is_long and log_bytes // 16 * sixteenths >= snapshot.size
         if SMALL_HEAP:  # likewise: leave room for a snapshot that is broken off, and two more
             size = snapshot.size // SLICED_BYTES + 2
             is_long = is_long or used >= max(2 * size, store.sectors - RESERVE - 3 * size)

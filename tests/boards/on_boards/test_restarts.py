@@ -5,16 +5,24 @@ import pytest
 from host_tools.client import Client
 from host_tools.client.pending import Refused
 from tests.boards import callers
-from tests.boards.restarts import Restarting
+from tests.boards.restarts import ENTRY_BYTES, Restarting
 
 pytestmark = pytest.mark.slow
 
-ENTRIES = 1400  # the first member takes a snapshot after 1,511, and the last after 1,700
+SPARE = 120  # entries that the tests add to a log, before a snapshot is due
 
 
 @pytest.fixture(scope="module")
 def written(tmp_path_factory):
-    made = Restarting(tmp_path_factory.mktemp("restarts"), ENTRIES)
+    made = Restarting(tmp_path_factory.mktemp("restarts"))
+    made.log_entries(made.fill_store() - SPARE)
+    yield made
+    made.end()
+
+
+@pytest.fixture
+def fresh(tmp_path):
+    made = Restarting(tmp_path)
     yield made
     made.end()
 
@@ -87,20 +95,37 @@ def test_it_hands_over_if_it_is_made_leader_all_the_same(house):
     assert "follower" in events[events.index("leader") :] and took[0] < 1000
 
 
-def test_after_a_power_cut_of_all_one_of_them_leads_though_each_is_slow(house):
-    for board in house.boards:
-        board.power_off()
-        board.power_on()
+def test_after_a_blackout_with_the_longest_logs_one_leader_serves(fresh):
+    fresh.log_entries(fresh.fill_store() - 20)
+    assert min(fresh.backlogs()) > 900
+    starts = [len(board.log.read_text()) for board in fresh.boards]
 
-    house.pass_time(12_000)
+    took_ms = fresh.blackout()
+    fresh.pass_time(3000)
 
-    assert house.cut(house.leader()) < 2500
-    house.restart(next(board for board in house.boards if not board.is_on))
+    events = [e.what for one in zip(fresh.boards, starts) for e in fresh.events(*one)]
+    assert events.count("leader") == 1
+    assert took_ms < 7000
+    fresh.log_entries(240)
+    fresh.pass_time(15_000)
+    assert max(fresh.backlogs()) < 400  # Each has written a snapshot, so no log gets longer.
 
 
-def test_a_snapshot_bounds_the_replay_long_before_the_ring_is_full(house):
-    house.do(lambda: house.add(360))
+def test_a_small_store_keeps_its_log_short_for_little_wear(fresh):
+    for _ in range(12):
+        fresh.log_entries(100)
+        assert max(fresh.backlogs()) < 220
 
-    for status in house.statuses().values():
-        flash = status["flash"]
-        assert status["last"] - flash["snapshot"] < 400 and flash["written"] < flash["sectors"] / 2
+    assert fresh.blackout() < 3500
+    for status in fresh.statuses().values():
+        assert status["flash"]["written"] <= 1200 // 70  # sectors
+
+
+def test_snapshots_of_a_full_store_take_about_as_much_flash_as_its_entries(fresh):
+    entries = 3 * fresh.fill_store()
+    before = fresh.status()["flash"]["written"]
+
+    fresh.log_entries(entries)
+
+    sectors = fresh.status()["flash"]["written"] - before
+    assert sectors * 4096 < 2.3 * entries * ENTRY_BYTES
