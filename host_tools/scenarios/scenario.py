@@ -105,7 +105,8 @@ class Scenario:
             self.recording.on_crash(node)
 
     def restart(self, node: int) -> Server:
-        self.recording.deed("Node %d starts from its flash." % node)
+        verb = "starts" if self[node].is_down else "crashes, and starts again"
+        self.recording.deed("Node %d %s from its flash." % (node, verb))
         self.down.discard(node)
         self[node].start()
         return self[node]

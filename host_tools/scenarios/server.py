@@ -21,21 +21,28 @@ if TYPE_CHECKING:
     from raft.consensus.state import Ready
 
 SECTORS = 32
+ERASED = b"\xff" * BLOCK_BYTES
 
 
 class MemoryFlash(NorFlash):
+    """Only the sectors in use take memory. The store never crosses a sector's end."""
+
     def __init__(self, sectors: int) -> None:
         self.size = sectors * BLOCK_BYTES
-        self._bytes = bytearray(b"\xff" * self.size)
+        self._sectors: dict[int, bytearray] = {}
 
     def _read(self, at: int, buf: "bytearray | memoryview") -> None:
-        buf[:] = self._bytes[at : at + len(buf)]
+        sector, start = divmod(at, BLOCK_BYTES)
+        buf[:] = self._sectors.get(sector, ERASED)[start : start + len(buf)]
 
     def _erase(self, at: int) -> None:
-        self._program(at, b"\xff" * BLOCK_BYTES)
+        self._sectors.pop(at // BLOCK_BYTES, None)
 
     def _program(self, at: int, buf: "bytes | memoryview") -> None:
-        self._bytes[at : at + len(buf)] = buf
+        sector, start = divmod(at, BLOCK_BYTES)
+        if sector not in self._sectors:
+            self._sectors[sector] = bytearray(ERASED)
+        self._sectors[sector][start : start + len(buf)] = buf
 
 
 class Server:

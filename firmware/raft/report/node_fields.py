@@ -17,7 +17,10 @@ def _election(node: "Node") -> dict:
     """The cause is empty if the node has missed the request for votes."""
     reporter = node._reporter
     term, leader, before, at_ms = reporter.election
-    cause = {2 * term: "timeout", 2 * term + 1: "handover"}.get(reporter.campaign, "")
+    request = reporter._progress.get(leader, 0)
+    if node.core.leading:
+        request = 8 * term + 4 * node.core._is_transfer
+    cause = {2 * term: "timeout", 2 * term + 1: "handover"}.get(request // 4, "")
     age_s = (node.events.uptime() - at_ms) // 1000
     return {"election": [term, leader, before, cause, age_s]} if leader else {}
 

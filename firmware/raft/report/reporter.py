@@ -26,10 +26,6 @@ if TYPE_CHECKING:
 class Reporter:
     """Owns what was last reported of a node. It also passes each change on to the other owners."""
 
-    # The last election that had a winner: its term, its winner, the leader before, and the uptime
-    election = 0, 0, 0, 0
-    campaign = 0  # Of the last request for votes: twice its term, plus 1 if it was a transfer.
-
     def __init__(self, node: "Wiring") -> None:
         self._node = node
         self._role = self._term = self._leader = -1
@@ -38,6 +34,7 @@ class Reporter:
         self._faults = 0
         self._doubt = node.core.doubt
         self._waited_ms = 0
+        self.election = 0, 0, 0, 0  # the last that was won: term, winner, previous leader, uptime
         self._replies: tuple = ()  # to report, each as (candidate, term, the reason for a refusal)
         self._progress: dict[int, int] = {}  # by candidate: how far its last reported request got
 
@@ -48,11 +45,9 @@ class Reporter:
     def on_vote_request(self, m: "Message") -> None:
         """Call it before the core's step. The report waits until the reply is durable and sent."""
         reason = self._node.core.refusal(m)
-        if m.kind == VOTE:
-            self.campaign = 2 * m.term + m.is_transfer
         # Within a term, a candidate can get from a refused pre-vote to a refused vote to a vote.
-        # Anything else is a retry.
-        progress = 3 * m.term + (m.kind == VOTE) + (not reason)
+        # Anything else is a retry. node_fields.py takes an election's cause from this number.
+        progress = 8 * m.term + 4 * m.is_transfer + (m.kind == VOTE) + (not reason)
         if (reason or m.kind == VOTE) and progress > self._progress.get(m.src, 0):
             self._progress[m.src] = progress
             self._replies += ((m.src, m.term, reason),)
@@ -118,7 +113,6 @@ class Reporter:
             fields["timeout_ms"] = self._waited_ms
         elif core.role == CANDIDATE:
             fields["voters"] = len(core.members.voters)
-            self.campaign = 2 * core.term + core._is_transfer
             if core._is_transfer:
                 fields["handover"] = core.last_leader
         elif core.role != LEADER and core.leader:

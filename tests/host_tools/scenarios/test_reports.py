@@ -2,6 +2,7 @@
 
 import ast
 import inspect
+import os
 import re
 import subprocess
 import sys
@@ -12,6 +13,7 @@ from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from host_tools.scenarios import Scenario, recording, scenes
 from host_tools.ui.web.feed import Feed, narrated
 from host_tools.ui.web.scenario_report import as_text
+from tests.support.needs import need_micropython
 
 FAILING = """
 from host_tools.scenarios import Scenario
@@ -47,6 +49,17 @@ def test_a_failed_test_ends_with_its_steps_its_logs_and_a_page(tmp_path):
     pages = sorted((tmp_path / "build" / "scenarios").iterdir())
     assert re.findall(r"-m webbrowser (\S+)", report) == [page.as_uri() for page in pages]
     assert len(pages) == 2
+
+
+def test_micropython_plays_all_scenes_in_its_default_heap():
+    source = "from host_tools.scenarios.scenes import *; "
+    source += "print(sum([bool(play(scene)) for scene in SCENES.values()]))"
+    path = {"MICROPYPATH": ".frozen:.:firmware"}
+
+    command = [*need_micropython(), "-c", source]
+    printed = subprocess.check_output(command, cwd=FIRMWARE.parent, env=os.environ | path)
+
+    assert int(printed) == len(scenes.SCENES)
 
 
 def test_each_vote_and_a_commit_under_a_later_term_get_a_line():
