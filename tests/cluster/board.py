@@ -14,6 +14,7 @@ from tests.cluster.life import Life
 from tests.cluster.watched import EagerCompaction, WatchedLog, WatchedMachine, WatchedStore
 from tests.firmware.storage.model import Install, Model, Write
 from tests.support.dice import small
+from tests.support.events import Calls
 from tests.support.flash import SECTOR_BYTES, PowerCut, RamFlash
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -179,7 +180,7 @@ class SimNode(Node):
         for name in stand_ins:
             setattr(wiring, name, stand_ins[name])
         try:
-            super().__init__(world.config(board), WatchedMachine(), self._event)
+            super().__init__(world.config(board), WatchedMachine(), Calls(self._event))
             memory = board if world.plan.remembers else None
             self.open(board.flash, memory, memory)
         finally:

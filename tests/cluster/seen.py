@@ -5,11 +5,13 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from host_tools.ui.web import page
-from host_tools.ui.web.history import History, Record, text_of
+from host_tools.device.story import EVENTS
+from host_tools.ui.web.history import Record
+from host_tools.ui.web.scenario_report import as_page
 from host_tools.virtual.trace_records import Teller
 from tests.cluster.board import PEERS, US, Board
 from tests.cluster.simulator import World
+from tests.support.events import Calls
 
 SLOW = 20  # times as slow as it was
 HELP = "write the run into a page to look at (manual/first-app.md)"
@@ -51,8 +53,17 @@ class Seen:
             self.records.append(["n", self.now(), board.id, "up", ""])
             teller = Teller(board.node, self.records.append, self.now)
             teller.tells_all = True
+            board.node.events = self._recorded(board.id, board.node.events)
             self._tellers[board.id] = board.lives, teller
         teller.look_closely()
+
+    def _recorded(self, node, events):
+        def on_event(what, **fields):
+            if what in EVENTS:
+                self.records.append(["v", self.now(), node, what, fields])
+            events(what, **fields)
+
+        return Calls(on_event)
 
     def _runs(self, board: Board, function: Callable[[], None]) -> None:
         self._run(board, function)
@@ -98,7 +109,5 @@ def seen(file: Path | None, title: str) -> Iterator[Callable[[World], World]]:
         raise
     finally:
         if file and found:
-            history = History()
-            history.add(text_of(found[-1].records))
-            file.write_text(page.made(title, history.packed()), encoding="utf-8")
+            file.write_text(as_page(title, found[-1].records), encoding="utf-8")
             print(f"open {file} in a browser")

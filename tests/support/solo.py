@@ -7,6 +7,7 @@ from raft.node import Node
 from raft.storage.sector import SECTOR_BYTES
 from raft.storage.store import PAGE_BYTES
 from raft.wire.messages import COMMAND
+from tests.support.events import Calls
 from tests.support.keys import SECRET
 
 KEYS = 100
@@ -122,7 +123,7 @@ class Solo:
         config = {
             "id": 1, "cluster": "bench", "keys": [SECRET], "nodes": nodes, "state_kb": STATE_KB,
         }  # fmt: skip
-        self.node = node = Node(config, events=lambda what, **facts: None)
+        self.node = node = Node(config, events=Calls())
         node.open(device)
         offline(node)
         node.core.tick(1000)

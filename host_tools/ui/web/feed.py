@@ -129,6 +129,7 @@ def narrated(records: list[Record]) -> tuple[list[Record], Feed]:
         at = record[1]
         told.append(record)
         feed.take(record)
+    feed.hear(events, hold_s=0)
     return told, feed
 
 

@@ -14,6 +14,7 @@ import time
 
 from raft.consensus.state import ENTRY_ROOM, LEADER
 from raft.node import Node
+from raft.report.events import Events
 from raft.wire import messages
 from raft.wire.cipher import BLOCK_BYTES, hide, reveal
 from raft.wire.messages import EMPTY_BYTES, ENTRIES_BYTES, MAX_DATAGRAM, PEER_BYTES, Message
@@ -44,7 +45,7 @@ class Bench:
         config = {
             "id": 1, "cluster": "bench", "keys": [SECRET], "nodes": NODES, "state_kb": 8,
         }  # fmt: skip
-        self.node = Node(config, events=lambda what, **facts: None)
+        self.node = Node(config, events=Events(1, lambda line: None))
         self.chip = Chip()
         self.node.open(self.chip)
         self.wire = offline(self.node)

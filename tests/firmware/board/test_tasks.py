@@ -37,6 +37,9 @@ class Told:
     def __init__(self) -> None:
         self.events: list = []  # type: ignore[type-arg]
 
+    def uptime(self):
+        return 0
+
     def __call__(self, what, **facts):  # type: ignore[no-untyped-def]
         self.events.append((what, facts))
 

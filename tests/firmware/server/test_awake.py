@@ -9,6 +9,7 @@ import raft.node
 from raft.runtime import pacing, wiring
 from raft.wire import messages
 from tests.firmware.consensus.nodes import letter
+from tests.support.events import Calls
 from tests.support.keys import SECRET
 from tests.support.sealing import codec_to
 from tests.support.solo import Chip, Solo, offline, put
@@ -151,7 +152,7 @@ def of_three():
     """Node 1, which hears only what is put into its inbox."""
     nodes = {str(i): {"host": "127.0.0.1", "port": 0, "client_port": 0} for i in (1, 2, 3)}
     config = {"id": 1, "cluster": "bench", "keys": [SECRET], "nodes": nodes}
-    node = raft.node.Node(config, events=lambda what, **facts: None)
+    node = raft.node.Node(config, events=Calls())
     node.open(Chip())
     offline(node)
     return node

@@ -25,6 +25,7 @@ from raft.wire.messages import (
 )
 from tests.firmware.consensus.nodes import CLUSTER, letter
 from tests.support.asserts import raises
+from tests.support.events import Calls
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 from tests.support.sealing import caller_of, codec_to
@@ -62,7 +63,7 @@ def second_of_three() -> Node:
     place = {"host": "127.0.0.1", "port": 0, "client_port": 0}
     nodes = {node: place for node in "123"}
     config = {"id": 2, "cluster": CLUSTER, "keys": [SECRET], "nodes": nodes}
-    node = Node(config, events=lambda what, **facts: None)
+    node = Node(config, events=Calls())
     node.open(RamFlash(SECTORS))
     node.core.election_elapsed = 0  # Its peers send no hellos, so it would wait for them.
     offline(node)
@@ -159,7 +160,7 @@ def alone() -> Node:
     """A node that is its own cluster, and leads it."""
     place = {"host": "127.0.0.1", "port": 0, "client_port": 0}
     config = {"id": 1, "cluster": CLUSTER, "nodes": {"1": place}, "keys": [SECRET]}
-    node = Node(config, events=lambda what, **facts: None)
+    node = Node(config, events=Calls())
     node.open(RamFlash(SECTORS))
     offline(node)
     node.core.tick(1000)

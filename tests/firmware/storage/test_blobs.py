@@ -14,6 +14,7 @@ from raft.runtime import housekeeping, wiring
 from raft.storage.ring import RESERVE
 from raft.values.blobs import SHORT_VALUE
 from raft.wire.messages import COMMAND
+from tests.support.events import Calls
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 from tests.support.solo import found, offline
@@ -40,7 +41,9 @@ class Board:
         nodes = {"1": {"host": "127.0.0.1", "port": 0, "client_port": 0}}
         config = {"id": 1, "cluster": "c", "keys": [SECRET], "nodes": nodes}
         config |= {"state_kb": 8, "flash_kb": 32}
-        self.node = node = Node(config, events=lambda what, **facts: self.events.append(what))
+        self.node = node = Node(
+            config, events=Calls(lambda what, **facts: self.events.append(what))
+        )
         node.open(self.flash)
         offline(node)
         node.core.tick(1000)

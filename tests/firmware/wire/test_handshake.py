@@ -18,6 +18,7 @@ from raft.wire.messages import Codec
 from raft.wire.seal import MAX_SENT, Seal
 from raft.wire.udp import BROADCAST, host_of, resolve, with_port
 from tests.support import sealing
+from tests.support.events import Calls
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 
@@ -645,7 +646,7 @@ def alone() -> Node:
     config = {
         "id": 1, "cluster": "demo", "keys": [SECRET], "nodes": {"1": place}, "state_kb": 1,
     }  # fmt: skip
-    node = Node(config, events=lambda what, **facts: None)
+    node = Node(config, events=Calls())
     node.open(RamFlash(32))
     node.core.tick(1000)
     node._drive()
