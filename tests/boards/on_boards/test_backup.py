@@ -1,10 +1,12 @@
 """Export and import on deployed boards without PSRAM, whose heap can't grow."""
 
+from collections import deque
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
-from host_tools.client import Client
+from host_tools.client import Client, operations
 from host_tools.ops.fencing import GAP
 from host_tools.toolchain import building
 from tests.boards import callers
@@ -29,6 +31,9 @@ def export_under_writes(house: Greenhouse, file: Path) -> None:
                 sequence.write(client)
                 callers.sleep(PAUSE_MS)
 
+    def singly(asks, missing, get_next=operations.get_next):
+        return get_next(asks, deque([missing.popleft()]))
+
     def export() -> None:
         with Client(cluster) as client:
             for key, value in (AWKWARD | FILLING).items():
@@ -40,7 +45,11 @@ def export_under_writes(house: Greenhouse, file: Path) -> None:
             callers.sleep(2000)
             assert not sequence.has_been(values_of(client))  # so this test can see a torn read
         before = len(sequence.states)
-        raftctl(cluster, "export", "--output", file)
+        raftctl(cluster, "export", "--output", batched := file.with_name("batched.json"))
+        assert sequence.has_been(values_in(batched.read_bytes()), before)
+        before = len(sequence.states)
+        with patch.object(operations, "get_next", singly):  # as slowly as from a larger store
+            raftctl(cluster, "export", "--output", file)
         house.is_over = True
         assert len(sequence.states) - before > 30  # twice what a board remembers
         assert sequence.has_been(values_in(file.read_bytes()), before)
