@@ -9,7 +9,7 @@ from raft.requests import NotCommitted
 
 node = Node.from_config()
 table = node.dict("table%d" % node.id)
-visits = node.counter("visits%d" % node.id)
+visits = node.counter("visits%02d" % node.id)  # No name may be the prefix of another.
 changes = []
 table.on_change(lambda key, value: changes.append((key, value)))
 
@@ -27,7 +27,7 @@ async def steps(told):
     await table.set("long", "x" * 900)
     told(len(await table.get("long")), len(table["long"]), await table.delete("long"))
     await sleep_ms(3000)  # the long values of other boards would push a change out of the history
-    watch = node.client().watch(b"visits%d" % node.id)
+    watch = node.client().watch(b"visits%02d" % node.id)
     await sleep_ms(500)
     node.task(lambda: visits.add(-1))
     told((await watch.__anext__())[2])
