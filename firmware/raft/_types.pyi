@@ -195,8 +195,8 @@ class JobControl:
         """
     async def run(self, on: int = 0) -> None:
         """Request a run on the board with that id, or on any. Raises ClusterError or ValueError."""
-    async def stop(self) -> bool:
-        """End what is running, waiting or due, and return whether a run was going on.
+    async def stop(self) -> str:
+        """End what is running, waiting or due. Returns "running", "waiting", or "" without a run.
 
         Raises ClusterError or ValueError.
         """

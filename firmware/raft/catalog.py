@@ -103,8 +103,8 @@ class Catalog:
             for prefix, field in ((SETTING_PAGES, "settings"), (READING_PAGES, "readings"))
             if field not in status and "left_out" not in status
         ]
-        jobs, active = status.get("jobs", {}), status.get("active", {})
-        return ["peer", peer, status["role"], status["leader"], [], jobs, {}, active]
+        jobs, active, locks = status.get("jobs", {}), status.get("active", {}), status.get("locks")
+        return ["peer", peer, status["role"], status["leader"], [], jobs, {}, active, locks]
 
     async def _read_store(self) -> None:
         node = self._node

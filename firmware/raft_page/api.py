@@ -11,15 +11,15 @@ An action comes with a name and a value (manual/protocol.md), and gets these row
   ["exclusive", name, state] for another job.
 - history, of a schedule: ["run", run] for each.
 - set, run, stop, pause, unpause: ["committed"], ["refused", reason] or ["unknown", reason].
-  A stop that has ended a run gets ["committed", true].
+  A stop that has ended a run gets ["committed", "running"] or ["committed", "waiting"].
 
 In the `cluster` row, a client board's entry ends with "client". The age of the data is 0 while it
 is normal for the cluster's timeouts. Otherwise the jobs' rows are left out. A read that fails ends
 the reply with a `refused` row.
 
-At /signed, a `board` row ends with the status's `active`, or null. For each job that the board
-holds, that has [whether an output is on, the seconds left of the run's sleep]. A board without an
-app adds a `peer` row of the same form for each node.
+At /signed, a `board` row ends with the status's `active` and `locks`, each of which may be null
+(raft/report/job_fields.py). A board without an app adds a `peer` row of the same form for each
+node.
 
 The page reads its board every 3 s while it is visible. `raftctl view` sends such rows over a
 WebSocket (host_tools/ui/web/owner.py).
@@ -70,8 +70,8 @@ class Api:
                 for run in await self._control(action, name).history():
                     await emit(["run", run])
             else:
-                was_running = await self._change(action, name, value)
-                await emit(["committed", True] if was_running else ["committed"])
+                ended = await self._change(action, name, value)
+                await emit(["committed", ended] if ended else ["committed"])
         except (ValueError, NotCommitted) as e:
             await emit(["refused", str(e)])
         except ClusterError as e:
@@ -89,7 +89,8 @@ class Api:
         for pin, lock, safe in status.get("outputs", ()):
             outputs.append([pin, lock, Pin(pin).value() != safe])
         role, leader, hosts = status["role"], status["leader"], status.get("hosts", {})
-        return ["board", status["node"], role, leader, outputs, jobs, hosts, status.get("active")]
+        active, locks = status.get("active"), status.get("locks")
+        return ["board", status["node"], role, leader, outputs, jobs, hosts, active, locks]
 
     async def _state(self, emit, max_verdict_ms: int) -> None:
         node = self._node

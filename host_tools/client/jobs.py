@@ -73,6 +73,17 @@ def holder_of(lock: bytes | None) -> int:
     return int(counters.holder_in(lock)[1])
 
 
+def is_free(name: str, lock: bytes | None) -> Steps[bool]:
+    """lock: its value, which names a dead holder until the next board needs the lock."""
+    if not (parsed_lock := counters.parse_lock(lock or None)):
+        return False
+    _, owner, expiry = parsed_lock
+    if not owner:
+        return True
+    steady = yield from _steady(name)
+    return bool(steady) and int.from_bytes(steady[:4], "little") >= int(expiry)
+
+
 def holds_of(client: Client, name: str) -> list[int] | None:
     return schedules.holds(client.get(hold_format.hold_key(name.encode())))
 
@@ -110,7 +121,7 @@ def _completed(client: Client, job: Job, seen: Statuses) -> Job:
             job = replace(job, is_interrupted=job.is_interrupted and holder != job.last_board)
         reports = schedules.reports_of(seen, job.name).values()
         is_awaited = any(one.state == "waiting" and not one.reason for one in reports)
-        job = replace(job, is_free=is_awaited and schedules.is_free(lock))
+        job = replace(job, is_free=is_awaited and client._run(is_free(job.name, lock)))
     for run in _runs(client, job.name, bool(job.boards))[:1] if job.result else ():
         if run.number == job.runs or run.result == job.result == schedules.MISSED:
             job = replace(job, last_start_utc=run.utc, last_age_s=run.age_s)
@@ -167,8 +178,7 @@ def stop(client: Client, name: str) -> int | None:
 
 def can_stop_waiting_run(client: Client, name: str) -> bool:
     """Whether a run is requested or waits for its output, and a stop would end that."""
-    record = record_of(client, name)[1]
-    return bool(record.is_requested) or record.problem == schedules.WAITING
+    return control.stoppable(record_of(client, name)[1]) == schedules.WAITING
 
 
 def pause(client: Client, name: str, seconds: float | None) -> None:

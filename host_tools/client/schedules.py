@@ -11,7 +11,7 @@ from host_tools.client.status import (
     JobReport,
     parsed,
 )
-from host_tools.raftlib import control, counters, hold_format, ledger, padded
+from host_tools.raftlib import control, hold_format, ledger, padded
 
 Record = ledger.Record
 PREFIX = ledger.PREFIX
@@ -101,11 +101,6 @@ def holds(value: bytes | None) -> list[int] | None:
 def held_s(fields: list[int] | None) -> int:
     """The longer pause of those holds."""
     return max(fields[hold_format.OWNER_S], fields[hold_format.APP_S]) if fields else 0
-
-
-def is_free(lock_value: bytes | None) -> bool:
-    lock = counters.parse_lock(lock_value or None)
-    return bool(lock) and not lock[1]
 
 
 def pause_left_s(seconds: int) -> int | None:

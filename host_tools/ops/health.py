@@ -37,9 +37,8 @@ def troubles(survey: Survey) -> list[Trouble]:
 
 
 def job_summaries(survey: Survey) -> Iterator[Trouble]:
-    free = [name for name, lock in survey.locks.items() if schedules.is_free(lock)]
     holders = survey.busy_holders if survey.busy else None
-    summaries = jobs.summaries(survey.boards, free, holders, survey.holds)
+    summaries = jobs.summaries(survey.boards, survey.free, holders, survey.holds)
     return (adapted(one, survey.nodes) for one in summaries)
 
 

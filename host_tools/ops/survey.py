@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from host_tools.client import Client, ClusterError, Job, operations, readings, schedules, settings
-from host_tools.client.jobs import holder_of
+from host_tools.client.jobs import holder_of, is_free
 from host_tools.client.membership import Membership
 from host_tools.client.overview import leader_of, rightful, silent_leaders, usage_of
 from host_tools.client.pending import Steps
@@ -37,6 +37,7 @@ class Survey:
     misfits: list[str] = field(default_factory=list)  # the bad settings of boards that sleep
     locks: dict[str, bytes | None] = field(default_factory=dict)  # of the jobs without a holder
     holds: dict[str, list[int] | None] = field(default_factory=dict)  # of the same jobs
+    free: list[str] = field(default_factory=list)  # those of them whose lock is free
     readings: list[Reading] | None = None
     own_records: int = 0  # see `measure_records`
 
@@ -163,5 +164,8 @@ def _read_store(asks: Exchange, found: Survey, lists_store: bool) -> Steps[None]
     stored = yield from operations.get_many(asks, [*locks.values(), *holds.values()])
     found.locks = {name: stored.get(key) for name, key in locks.items()}
     found.holds = {name: schedules.holds(stored.get(key)) for name, key in holds.items()}
+    for name, lock in found.locks.items():
+        if (yield from is_free(name, lock)):
+            found.free.append(name)
     if lists_store or any(status.has_readings for status in found.boards.values()):
         found.readings = yield from readings.read(asks, found.boards)

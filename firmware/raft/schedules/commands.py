@@ -51,17 +51,17 @@ async def send_request(handle: "Control", board: int) -> None:
     await _change_record(handle, began, request_run, board, paused_s)
 
 
-async def send_order(handle: "Control", pause_s: "int | None") -> bool:
+async def send_order(handle: "Control", pause_s: "int | None") -> str:
     """pause_s: see `order_holds`. The pause of a lock also stops each schedule that shares it.
 
-    Returns whether a run was going on.
+    Returns what was `stoppable` before.
     """
-    was_running = await _store_order(handle, pause_s, False)
+    ended = await _store_order(handle, pause_s, False)
     for name in await _names(handle) if pause_s else ():
         shared_id = (await _holds(handle, name))[LOCK_ID]
         if shared_id and shared_id == _id_of(handle.key):
             await _store_order(type(handle)(handle.node, name), None, True)
-    return was_running
+    return ended
 
 
 def _id_of(name: bytes) -> int:
@@ -88,8 +88,8 @@ async def _names(handle: "Control") -> list:
     return [key[len(prefix) :] for key in keys]
 
 
-async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool) -> bool:
-    from raft.schedules.control import order_holds, order_record
+async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool) -> str:
+    from raft.schedules.control import order_holds, order_record, stoppable
 
     began, key = await handle.node.client().opened(), hold_key(handle.key)
     record = Record(await handle.read_key(PREFIX + handle.key, began))
@@ -102,7 +102,7 @@ async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool)
         if await _swap_holds(handle, began, value, holds, record.is_stored):
             if record.is_stored:
                 await _change_record(handle, began, order_record, holds, pause_s)
-            return record.result == "running"
+            return stoppable(record)
     raise NotCommitted(CONTENDED)
 
 

@@ -71,6 +71,13 @@ def order_holds(holds: list, pause_s, is_owner: bool) -> None:
     holds[serial] = SERIALS * row + (holds[serial] + (0 < pause_s < FOR_EVER_S)) % SERIALS
 
 
+def stoppable(record) -> str:
+    """The run that a stop would end: "running", "waiting", or "" if there is none."""
+    if record.result == "running":
+        return "running"
+    return "waiting" if record.is_requested or record.problem == "waiting" else ""
+
+
 def order_record(record, holds: list, pause_s) -> None:
     """The same order, once those holds have it."""
     if pause_s is not None:

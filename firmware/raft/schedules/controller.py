@@ -57,8 +57,8 @@ class Control:
 
         await send_request(self, on)
 
-    async def stop(self) -> bool:
-        """Returns whether a run was going on."""
+    async def stop(self) -> str:
+        """Returns the run that it has ended: "running", "waiting" or ""."""
         return await self._order(None)
 
     async def pause(self, seconds: "int | None" = None) -> None:
@@ -69,7 +69,7 @@ class Control:
     async def unpause(self) -> None:
         await self._order(0)
 
-    def _order(self, pause_s: "int | None") -> "Awaitable[bool]":
+    def _order(self, pause_s: "int | None") -> "Awaitable[str]":
         from raft.schedules.commands import send_order
 
         return send_order(self, pause_s)

@@ -44,7 +44,7 @@ export class JobCard {
       const runs = this.state?.runs;
       change("run", () => this.state?.runs === runs && !this.watch.phase ? "A run is requested." : "");
     }, "main");
-    this.stop = button("Stop", () => change("stop", (reply, isRead) => this.stopText(!!reply[1], isRead)), "main");
+    this.stop = button("Stop", () => change("stop", (reply, isRead) => this.stopText(reply[1], isRead)), "main");
     this.unpause = button("End the pause", () =>
       change("unpause", (_, isRead) => isRead && this.state?.paused_s !== 0 ? "" : "The pause is over."));
     const length = element("select", "", ...PAUSES.map(([text, value]) => new Option(text, value)));
@@ -72,7 +72,7 @@ export class JobCard {
     const isRunning = phase === "running" || phase === "stopping";
     const isPaused = !!job.state && job.state.paused_s !== 0;
     const isStopped = typeof job.state?.overrun_pin === "number";
-    setText(this.badge, this.badgeText(state, isSchedule));
+    setText(this.badge, this.badgeText(state, isSchedule, holder));
     this.badge.className = `pill ${isRunning ? "on" : phase}`;
     setText(this.unpause, isStopped ? "End the stop" : "End the pause");
     setText(this.problem, state && isStopped
@@ -87,22 +87,35 @@ export class JobCard {
     if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, job.at, dueMs));
     else if (isPaused) setText(this.next, `When last known, it was ${isStopped ? "stopped" : "paused"}.`);
     else if (isSchedule) setText(this.next, "The next run's time isn't known.");
-    else if (holder) setText(this.next, "");
+    else if (holder || this.isFree()) setText(this.next, "");
     else if (picture.boards.some((board) => board.role === ASKING)) setText(this.next, "Still asking the boards…");
-    else setText(this.next, "No board that this page can read is running it.");
+    else setText(this.next, `No board that this page can read ${this.isLock() ? "holds" : "is running"} it.`);
     if (state && isSchedule) this.history.follow(job, holder?.id ?? 0);
     if (isSchedule) this.history.draw(job.state, this.watch);
     this.outcome.draw(picture, this.badge.textContent);
   }
 
-  /** @param {any} state null unless it is current @param {boolean} isSchedule */
-  badgeText(state, isSchedule) {
+  /** Whether it is only a lock, which nobody holds between two uses. */
+  isLock() {
+    const having = this.boards.filter((one) => one.isFresh && one.jobs.has(this.name));
+    return having.length > 0 && having.every((one) => one.locks.includes(this.name));
+  }
+
+  /** Of a job without a holder. A silent board may still hold it. */
+  isFree() {
+    return this.isLock() && this.boards.every((one) => one.isFresh);
+  }
+
+  /** @param {any} state null unless it is current @param {boolean} isSchedule @param {Board|undefined} holder */
+  badgeText(state, isSchedule, holder) {
     const { phase, board } = this.watch;
     if (phase === "running" || phase === "stopping") return `${phase} on board ${board}`;
     if (phase) return { interrupted: phase, checking: "checking…", unseen: "unknown" }[phase];
     if (typeof state?.overrun_pin === "number") return "stopped";
     if (state && state.paused_s !== 0) return "paused";
     if (state && isSchedule) return state.result === "stopped" ? "run stopped" : "idle";
+    if (holder && !isSchedule) return "waiting";
+    if (this.isFree()) return "free";
     return this.boards.every((one) => one.isFresh) ? "not running" : "unknown";
   }
 
@@ -112,6 +125,7 @@ export class JobCard {
     if (phase === "unseen") return `Last known: a run has started on board ${board}. This page can't see whether it goes on.`;
     if (phase === "interrupted") return this.interruptionText();
     if (phase === "stopping") return `Board ${board} hasn't followed the stop yet. If it is cut off, it stops by itself.`;
+    if (holder && !phase && !isSchedule) return `Board ${holder.id} holds it for a run that hasn't started yet.`;
     if (!holder || phase !== "running") return "";
     if (!isSchedule) return typeof isOn === "boolean" ? `Its output is ${isOn ? "on" : "off"}.` : "";
     const seconds = leftS - (Date.now() - holder.at) / 1000;
@@ -129,12 +143,12 @@ export class JobCard {
     return `${cause} The run has stopped${mayGoOn ? ", unless the silent boards still reach each other" : ""}.`;
   }
 
-  /** @param {boolean} hadRun by the reply @param {boolean} isRead whether the state is later than that */
-  stopText(hadRun, isRead) {
-    const { phase, board } = this.watch, result = this.state?.result;
+  /** @param {string|undefined} ended the run, by the reply @param {boolean} isRead whether the state is later than that */
+  stopText(ended, isRead) {
+    const { phase, board } = this.watch, result = this.state?.result, hadRun = ended === "running";
     if (isRead && (hadRun ? result !== "stopped" : result === "running")) return "";
     if (phase === "running" || phase === "stopping") return `Stopping the run on board ${board}…`;
-    if (!hadRun) return "It doesn't run now.";
+    if (!hadRun) return ended ? "The waiting run is cancelled." : "It doesn't run now.";
     const isUnreached = this.boards.some((one) => one.id === this.state?.board && one.isFaulty);
     return `The run is stopped.${isUnreached ? " Its board is out of reach, and switches off by itself." : ""}`;
   }
@@ -145,6 +159,7 @@ function nextRun(state, at, dueMs) {
   if (typeof state.overrun_pin === "number") return "Stopped until you end that. First check what should switch it off.";
   if (state.paused_s === null) return "Paused until you end that.";
   if (state.paused_s) return `Paused until ${moment(at + 1000 * state.paused_s)}.`;
+  if (state.problem === "paused") return "No run starts until the pause has ended.";
   const ms = 1000 * state.next_utc || dueMs;
   if (Number.isNaN(ms) || state.problem === "setting") return "The next run's time isn't known.";
   const left = (ms - Date.now()) / 1000;

@@ -4,6 +4,7 @@ import { capitalized } from "./words.js";
 
 // How boards and `raftctl view` begin an error that is due to a missing majority
 const OUTAGE = /^(no leader has|no node (has )?answer|node \d+ (leads, but|is said to lead)).*/s;
+const COMMAND_ADVICE = /: [^:`]*`raftctl .*/s; // which `raftctl view` has at the end of an error
 /** @type {[RegExp, string][]} Reasons of runs and refusals. An app's own reason stays as it is. */
 const REASONS = [
   [/^it was resumed at \d+ s$/, "it went on after an interruption, so some seconds may be missing"],
@@ -28,6 +29,7 @@ const REASONS = [
   [/^its (shared )?lock (was|is) paused$/, "what it shares with other jobs $2 paused"],
   [OUTAGE, "too few boards are in touch with each other"],
   [/^run \d+ hasn't ended$/, "a run is going on"],
+  [/^the output of .* is busy with another job.*/s, "its output is in use or has to rest, or a reading is missing. Try again later"],
   [/^GiveWay\((['"])(.*?)(\1,?\)?)?$/, "no board could do it: $2"],
   [/^([A-Z]\w*(Error|Exception))\((['"]?)(.*?)\3?,?\)?$/, "the app failed with $1 $4"],
 ];
@@ -83,7 +85,7 @@ export const isBadValue = (reason) => /^settings\//.test(reason);
 /** Without a full stop. @param {string} reason why a change was refused */
 export function refusalText(reason) {
   if (isBadValue(reason)) return reason.replace(/^settings\/.*? must be/, "it must be");
-  return withBoards(reasonText(reason)).replace(/\.$/, "") + (isOutage(reason) ? ". Nothing has changed" : "");
+  return withBoards(reasonText(reason)).replace(COMMAND_ADVICE, "").replace(/\.$/, "") + (isOutage(reason) ? ". Nothing has changed" : "");
 }
 
 /**

@@ -16,6 +16,7 @@ import { ASKING, NO_ANSWER } from "./words.js";
  * @property {any[][]} outputs
  * @property {Map<string, any[]>} jobs
  * @property {Map<string, any[]>} active
+ * @property {string[]} locks its jobs that have no function, and so are only held when needed
  */
 
 const FRESH_MS = 5000; // a poll, and the time that a slow board needs to reply
@@ -63,10 +64,10 @@ function boardOf([type, id, role, ...fields], at) {
   const ageMs = Math.abs(Date.now() - at);
   if (role === NO_ANSWER && ageMs > SILENT_MS) return boardOf([type, id, ASKING], at);
   const isReport = type !== "other", isFaulty = !isReport && !!fields[0];
-  const [leader = 0, outputs = [], jobs, , active] = isReport ? fields : [];
+  const [leader = 0, outputs = [], jobs, , active, locks] = isReport ? fields : [];
   const mapOf = (/** @type {any} */ byName) => new Map(Object.entries(byName ?? {}));
   return {
-    id, role, at, leader, outputs, isReport, isFaulty, jobs: mapOf(jobs), active: mapOf(active),
+    id, role, at, leader, outputs, isReport, isFaulty, jobs: mapOf(jobs), active: mapOf(active), locks: locks ?? [],
     isFresh: isReport && ageMs < FRESH_MS, isGone: role === NO_ANSWER,
   };
 }

@@ -33,7 +33,8 @@ export class RunWatch {
     const runS = holder?.jobs.get(this.name)?.[5];
     // A board of 0.8.0 doesn't send those seconds.
     const hasRun = runS === undefined ? isRecorded && state.board === holder?.id : runS !== null;
-    const runner = hasRun || !isSchedule ? holder : undefined;
+    const isWaiting = holder?.active.get(this.name)?.[2]; // a shared lock is taken before its run
+    const runner = (isSchedule ? hasRun : !isWaiting) ? holder : undefined;
     if (at > this.boardAt) [this.board, this.boardAt] = [isRecorded ? state.board : 0, at];
     if (runner) [this.board, this.boardAt] = [runner.id, runner.at];
     this.startMs = (runner?.at ?? NaN) - 1000 * (runS ?? NaN);

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted, schedules, settings
+from host_tools.client.jobs import can_stop_waiting_run
 from host_tools.client.status import Status, Statuses, parsed
 from host_tools.ops import survey
 from host_tools.ops.jobs import stopping_pin
@@ -55,8 +56,8 @@ class Owner:
             if action == "history":
                 return [_run(run) for run in self._reader.job_history(name)]
             with Client(self._file) as client:  # a stop must not wait behind a read
-                was_running = _change(client, action, name, value)
-            return [["committed", True] if was_running else ["committed"]]
+                ended = _change(client, action, name, value)
+            return [["committed", ended] if ended else ["committed"]]
         except (ValueError, NotCommitted) as e:
             return [["refused", str(e)]]
         except ClusterError as e:
@@ -109,8 +110,8 @@ def _board(board: int, status: Status, levels: Mapping[str, Any]) -> Row:
         is_off = lock in status.jobs and not status.jobs[lock].has_run
         level = safe if is_off else levels.get(str(pin))
         outputs.append([pin, lock, None if level is None else level != safe])
-    jobs, active = status.job_entries, status.activity
-    return ["board", board, status.role, status.leader, outputs, jobs, {}, active]
+    jobs, active, locks = status.job_entries, status.activity, status.fields.get("locks")
+    return ["board", board, status.role, status.leader, outputs, jobs, {}, active, locks]
 
 
 def _absence(sleeps: bool, is_busy: bool) -> tuple[str, bool]:
@@ -149,8 +150,8 @@ def _settings(client: Client, statuses: Statuses) -> Iterator[Row]:
         yield ["setting", declaration, one.value_of(client.get(one.key))]
 
 
-def _change(client: Client, action: str, name: str, value: str) -> bool:
-    """Returns whether it has stopped a run. Raises ValueError, ClusterError."""
+def _change(client: Client, action: str, name: str, value: str) -> str:
+    """Returns what a stop has ended (`control.stoppable`). Raises ValueError, ClusterError."""
     if action == "set":
         if all(one.name != name for one in client._run(settings.in_force(client._asks))):
             raise ValueError("no app declares such a setting")
@@ -158,11 +159,12 @@ def _change(client: Client, action: str, name: str, value: str) -> bool:
     elif action == "run":
         client.run_job(name)
     elif action == "stop":
-        return bool(client.stop_job(name))
+        is_waiting = can_stop_waiting_run(client, name)
+        return schedules.RUNNING if client.stop_job(name) else schedules.WAITING * is_waiting
     elif action == "pause":
         client.pause_job(name, int(value) if value else None)
     elif action == "unpause":
         client.unpause_job(name)
     else:
         raise ValueError("there is no such action")
-    return False
+    return ""

@@ -29,6 +29,19 @@ async def pump(run):
 
 node.run()
 """
+SHARING = """\
+from raft import Node
+
+node = Node.from_config()
+relay = node.output(26, lock="pump", max_on_s=90, min_off_s=40)
+
+@node.schedule("lawn", at="03:00", lock="pump")
+async def lawn(run):
+    relay.on()
+    await run.sleep(60)
+
+node.run()
+"""
 
 
 @pytest.fixture(scope="module", params=["in_view", "on_boards"])
@@ -264,3 +277,29 @@ def test_a_daily_run_shows_its_own_minute_and_a_time_names_its_zone(tmp_path):
         local = due.astimezone(ZoneInfo(zone["timezoneId"]))
         line = site.browser.text(".job li.done:first-child")
         assert re.match(rf"\w+ {local.hour % 12 or 12}:{local:%M}\s{local:%p %Z}: done", line), line
+
+
+def test_a_shared_lock_is_free_or_waits_or_is_paused_and_its_schedule_says_so(tmp_path):
+    lawn, pump = ".job:first-child", ".job:last-child"
+    with sites.in_view(tmp_path, SHARING) as site:
+        owner = site.owner
+        site.open()
+        owner.sees(f"{pump} .pill", "free")
+        assert "No board" not in site.browser.text(pump)
+        owner.sees(f"{lawn} .pill", "idle")
+
+        click(site, "Run now")  # The pump has to rest first.
+        owner.sees(f"{pump} .pill", "waiting")
+        assert not site.browser.all(".pill.on") and not site.pumping()
+        owner.sees(f"{lawn} .outcome", "Refused: its output is in use or has to rest")
+        assert "--" not in site.browser.text(lawn)
+
+        owner.sees(f"{pump} .pill", "free")
+        click(site, "Run now")
+        owner.sees(lawn, "A run waits for its output")
+        click(site, "Stop")
+        owner.sees(f"{lawn} .outcome", "The waiting run is cancelled.")
+
+        run(site.file, "jobs", "--pause", "pump", "--for", "2d", *LONG)
+        owner.sees(lawn, "Its runs are skipped")
+        assert site.browser.text(f"{lawn} .next") == "No run starts until the pause has ended."

@@ -102,6 +102,23 @@ def test_a_shared_lock_is_free_or_makes_a_request_wait(tmp_path):
         assert not project.runs("beds")
 
 
+def test_a_shared_lock_is_free_once_it_has_expired_on_a_dead_board(tmp_path, capsys):
+    with Project(projects.make(tmp_path, SHARING)) as project:
+        client = project._client
+        project.run(10)
+        client.run_job("beds")
+        project.wait_for(lambda: project.driving(26))
+        project.driving(26)[0].cut_power()
+        assert not {job.name: job.is_free for job in client.jobs()}["pump"]
+
+        project.run(15)
+        command._list(client, False)
+
+        assert "no board reports" not in capsys.readouterr().out
+        lines = [one.line for one in health.job_summaries(survey.take(client, 1))]
+        assert "job pump: its lock is free" in lines
+
+
 def test_two_pumps_alternate_and_a_dead_one_is_left_out(tmp_path):
     def draw_water():
         """Until a pump has delivered for three seconds. That of board 2 is dead."""

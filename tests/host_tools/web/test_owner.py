@@ -81,7 +81,7 @@ def test_a_cluster_that_runs_elsewhere_is_shown_and_only_its_settings_can_change
                 return [row[4] for row in rows(address, "boards", "", "") if row[0] == "board"]
 
             until(lambda: outputs() == [[[26, "pump", None]]] and client.jobs()[0].runs)
-            assert rows(address, "stop", "pump", "") == [["committed", True]]
+            assert rows(address, "stop", "pump", "") == [["committed", "running"]]
             until(lambda: outputs() == [[[26, "pump", False]]])
             assert rows(address, "stop", "pump", "") == [["committed"]]
 
