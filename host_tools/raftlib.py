@@ -38,6 +38,7 @@ from raft.storage.note_file import NOTE_FILE, NoteFile
 from raft.storage.recovery import read_note
 from raft.storage.store import Store
 from raft.values import counters, listing, padded, records, summaries
+from raft.values import restarts as restart_rules
 from raft.wire import access, board_requests, client_codec, handshake, messages, seal, udp
 
 LEARNER, OUT = "learner", "out"  # what a node without a vote, and a removed one, call their roles
@@ -93,6 +94,7 @@ __all__ = [
     "records",
     "repair",
     "requests",
+    "restart_rules",
     "seal",
     "sector",
     "sectors_needed",

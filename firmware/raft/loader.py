@@ -82,6 +82,7 @@ ON_DEMAND = (
     "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
     "raft.storage.repair raft.storage.snapshot_start raft.storage.write_out "
     "raft.values.json_text raft.values.listing raft.values.local_keys raft.verdict "
+    "raft.values.restarts "
     "raft.wire.client_codec raft.wire.hellos raft.wire.questions "
 )
 

@@ -96,9 +96,6 @@ PHRASES = {
 }
 _RELAY_FAULTS = "no_proof", "stuck"
 START_MS = 60000  # in which a board that has started may lack an input that the others have
-COUNTED_MS = 780000  # for which a change of holders can count (locks/hold_format.py)
-REJOIN_MS = 120000  # after a start, in which its job may still change boards because of that
-_CAUSES = {"power": "a power cut", "brown_out": "low voltage", "watchdog": "its watchdog"}
 
 
 def member_ids(members) -> list:
@@ -160,27 +157,18 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
     problems += _app_problems(sound, "time" in [problem[1] for problem in problems])
     able, work = _fewest_able(everyone, sound)
     spare = 0 if has_unseen else min(fit - needed, able - 1)
-    verdict = _verdict(max(0, spare), problems, stops, lacks, restarts(summaries))
+    restarted = ""
+    if "unstable" in [what for _, what in problems]:
+        from raft.values.restarts import restarts
+
+        restarted = restarts(summaries)
+    verdict = _verdict(max(0, spare), problems, stops, lacks, restarted)
     if not (problems or spare > 0):
         why = "No other board can " + work if fit > needed else "A majority needs every voter"
         verdict["text"] += " %s." % why
     if MAY_ADD_MACHINE:
         verdict["text"] += _uncompared(summaries)
     return verdict
-
-
-def restarts(summaries: dict) -> str:
-    """The restarts that explain why a job is unstable, as in "board 2 by a power cut"; or ""."""
-    found, since_ms = [], COUNTED_MS
-    for board in sorted(summaries):
-        one = summaries[board]
-        if one.started_by and one.uptime_ms < COUNTED_MS:
-            found.append("board %d by %s" % (board, _CAUSES.get(one.started_by, "a fault")))
-            since_ms = min(since_ms, one.uptime_ms)
-    for one in summaries.values():
-        if one.calm_ms is not None and one.calm_ms < since_ms - REJOIN_MS:
-            return ""
-    return ", ".join(found)
 
 
 def _board_problems(board: str, one: "Summary") -> list:
@@ -389,7 +377,7 @@ def _sentence(who: str, what: str, stops: dict, lacks: list, restarted: str) -> 
 
 
 def _verdict(spare: int, problems: list, stops: dict, lacks: list, restarted: str) -> dict:
-    """stops: by job, the pin whose overruns have stopped it. restarted: see `restarts`."""
+    """stops: by job, the pin whose overruns have stopped it. restarted: see restarts.py."""
     text = "Healthy."
     if problems:
         sentences = [_sentence(who, what, stops, lacks, restarted) for who, what in problems]

@@ -11,6 +11,7 @@ from host_tools.client.overview import foreign_of, leader_of, members_of, rightf
 from host_tools.client.status import AnyStatuses, Members, Statuses, parsed
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.raftlib import restart_rules
 from host_tools.raftlib import summaries as summary_rules
 from host_tools.raftlib import verdict as rules
 
@@ -64,7 +65,7 @@ def judge(
 
 def restarts(boards: Statuses) -> str:
     """The restarts that explain why a job is unstable; empty if none do."""
-    return rules.restarts({board: status.summary for board, status in boards.items()})
+    return restart_rules.restarts({board: status.summary for board, status in boards.items()})
 
 
 def outage(voters: Collection[int], able: Collection[int], leader: int) -> str:
