@@ -17,8 +17,10 @@ from itertools import pairwise
 from pathlib import Path
 
 from host_tools.config.model import BOTH
+from host_tools.device import heaps
 from host_tools.device.log_parser import parse
 from tests.boards import deployed
+from tests.boards.board import RELEASED_HEAP
 from tests.boards.radio import boards_of
 from tests.boards.station import AccessPoint
 from tests.boards.watched import Watched
@@ -37,17 +39,26 @@ class Site:
     """Boards, and the access points in their range. lost: per mille of all frames.
 
     expected: parts of the texts of those problems that a test causes on purpose.
+    is_released: the boards have Bluetooth's memory, as `up` installs them.
     """
 
     expected = ()
 
-    def __init__(self, folder, seed=1, nodes=3, link=BOTH, lost=LOST, app="ledger"):
+    def __init__(
+        self, folder, seed=1, nodes=3, link=BOTH, lost=LOST, app="ledger", is_released=False
+    ):
         self.described = deployed.cluster(folder, nodes, deployed.settings_of(app), link)
+        for member in self.described.nodes.values() if is_released else ():
+            heaps.save(self.described, member, heaps.Measured(is_released=True))
         symbols = deployed.build(self.described, 1).symbols
         self.world = world = World(seed)
         world.air.lost = lost
         self.router = AccessPoint(6)
-        self.boards = boards_of(world, self.described, HEAP, self.router)
+        self.boards = boards_of(
+            world, self.described, RELEASED_HEAP if is_released else HEAP, self.router
+        )
+        for board in self.boards if is_released else ():
+            board.environment["BOARD_RELEASED"] = "1"
         checker = Checker()
         self.watched = [Watched(board, symbols, checker) for board in self.boards]
         self.events = {board.id: [] for board in self.boards}

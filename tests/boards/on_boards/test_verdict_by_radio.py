@@ -16,7 +16,7 @@ def test_every_board_sees_what_is_wrong_and_that_it_has_passed(tmp_path, link):
             problems,
         )
 
-    with site_in(tmp_path, link=link, lost=0, app="checkup") as site:
+    with site_in(tmp_path, link=link, lost=0, app="checkup", is_released=link == BOTH) as site:
         site.expected = ["OSError: [Errno 19]"]
         site.power_on()
         until_all_say("none")
