@@ -366,7 +366,7 @@ def _job_fault(jobs: list, has_unseen: bool, result: str, problem: str) -> str:
 
 def _sentence(who: str, what: str, stops: dict, lacks: list, restarted: str) -> str:
     if what == "unstable" and restarted:
-        return "%s was interrupted by restarts (%s)" % (who, restarted)
+        return "%s has changed boards after restarts (%s)" % (who, restarted)
     for subject, _, pins in lacks:
         if (subject, "no_proof") == (who, what) and pins:
             return "%s %s (pin %s)" % (who, PHRASES[what], " or ".join(pins))

@@ -29,7 +29,7 @@ def troubles(survey: Survey) -> list[Trouble]:
     explained = {(one.where, one.type) for one in found}
     for where, type_ in survey.verdict.problems:
         if type_ == "unstable" and (restarts := verdict.restarts(survey.boards)):
-            what = f"was interrupted by restarts ({restarts})"
+            what = f"has changed boards after restarts ({restarts})"
             found.append(Trouble(where, what, RESTARTS_REMEDY, type_, " "))
         elif (where, type_) not in explained:
             found.append(problem(where, type_, board=_board_of(survey, where, type_)))

@@ -242,7 +242,7 @@ def test_power_cuts_add_up_across_restarts_and_one_is_forgotten(tmp_path, is_bla
             cut()
         assert troubles(pump) == {"unstable"}
         text = verdict.judge(call(pump, "statuses"), {}, [], {}).text
-        assert "job pump was interrupted by restarts (board 1 by a power cut" in text
+        assert "job pump has changed boards after restarts (board 1 by a power cut" in text
 
 
 def test_the_length_of_a_parallel_run_that_was_cut_is_unknown(tmp_path):

@@ -9,8 +9,6 @@ What has worked becomes usual. An attempt that finds no access point has tried n
 count: otherwise half of all boards that start before their router would join at low power.
 """
 
-from board.radio.strongest import access_points, is_working
-
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.radio.wifi import Wifi
@@ -71,6 +69,8 @@ def vary(wifi: "Wifi") -> None:
     step = wifi.failures - PLAIN_ATTEMPTS
     if step < 0 or wifi.reason == _REASONS[NO_AP_FOUND]:
         return
+    from board.radio.strongest import access_points, is_working  # not while the router is off
+
     points = () if wifi.node and is_working(wifi.node) else access_points(wifi)
     wifi.facts["rssi"], wifi.bssid = points[step // 2 % len(points)] if points else (0, None)
     if step % 2 and not wifi.tx_dbm:

@@ -119,9 +119,9 @@ def test_healthy_without_a_spare_says_why(nodes, reason):
 @pytest.mark.parametrize(
     ("restarted", "words"),
     [
-        ({"started_by": "power"}, "was interrupted by restarts (board 2 by a power cut)"),
-        ({"started_by": "brown_out"}, "was interrupted by restarts (board 2 by low voltage)"),
-        ({"started_by": "panic"}, "was interrupted by restarts (board 2 by a fault)"),
+        ({"started_by": "power"}, "has changed boards after restarts (board 2 by a power cut)"),
+        ({"started_by": "brown_out"}, "has changed boards after restarts (board 2 by low voltage)"),
+        ({"started_by": "panic"}, "has changed boards after restarts (board 2 by a fault)"),
         ({}, "keeps changing boards"),
         ({"started_by": "power", "uptime_ms": 300_000}, "keeps changing boards"),
     ],
