@@ -27,13 +27,14 @@ def pytest_runtest_makereport(
     if report.when == "call":
         records = item.stash.get(RECORDS, records)
     if records and (report.failed or report.when == "call" and item.config.getoption("watch")):
-        from host_tools.ui.web import scenario_report  # Most runs have no use for it.
+        from host_tools import files  # Most runs have no use for these.
+        from host_tools.ui.web import scenario_report
 
         name = re.sub(r"[^\w.-]+", "-", f"{item.path.stem}.{item.name}", flags=re.ASCII)
         file = item.config.rootpath / FOLDER / f"{name[:MAX_NAME].rstrip('-')}.html"
         try:
-            file.parent.mkdir(parents=True, exist_ok=True)
-            file.write_text(scenario_report.as_page(item.name, records), encoding="utf-8")
+            files.make_folder(file.parent)
+            files.write_whole(file, scenario_report.as_page(item.name, records).encode())
             command = (
                 f"Watch it: python{'3' * (sys.platform != 'win32')} -m webbrowser {file.as_uri()}"
             )
