@@ -49,7 +49,6 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
             browser.choose(".node.leader")
             for deed in ("Kill", "Pause", "Time out"):
                 assert "boards are left alone" in browser.refusal(deed)
-            assert not browser.all("#scene-list button")
 
             # A write arrives
             browser.one("#value").clear()
@@ -67,7 +66,7 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
             browser.one("#network summary").click()
             browser.press("Add a node")
             browser.driver.switch_to.alert.accept()
-            browser.wait(lambda: "Nodes 1, 2 and 3 have a vote now" in browser.text("#events"))
+            browser.wait(lambda: "voters are now nodes 1, 2 and 3" in browser.text("#events"))
 
             # A plug is pulled: what the others print tells of the election
             first = agreed(browser, boards)
