@@ -39,7 +39,7 @@ def test_a_false_healthy_is_found(scene, edit, says):
 
 
 def test_a_false_promise_is_found(monkeypatch):
-    monkeypatch.setattr(verdict, "_fewest_able", lambda everyone, sound: len(sound))
+    monkeypatch.setattr(verdict, "_fewest_able", lambda everyone, sound: (len(sound), ""))
 
     assert "has stopped in spite of" in complaint("dead sensor", [2], 3)
 
