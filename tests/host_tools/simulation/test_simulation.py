@@ -14,6 +14,7 @@ import pytest
 from host_tools.config.cluster import Cluster, Member
 from host_tools.folders import FIRMWARE
 from host_tools.simulation import Simulation
+from tests.support.waiting import until
 
 HEAD = "import asyncio, time\nfrom raft import Node\nnode = Node.from_config()\n"
 
@@ -109,7 +110,7 @@ def test_a_power_cut_runs_no_finally_and_leaves_no_thread(tmp_path):
         simulation.boards[1].cut_power()
         simulation.run(1)
 
-        assert threading.active_count() == threads
+        until(lambda: threading.active_count() == threads)  # A thread takes a moment to end.
     assert times_of(lines, "begun") and not times_of(lines, "cleaned up")
 
 
