@@ -15,13 +15,14 @@ import time
 from raft.consensus.state import ENTRY_ROOM, LEADER
 from raft.node import Node
 from raft.report.events import Events
+from raft.storage.sector import SECTOR_BYTES
 from raft.wire import messages
 from raft.wire.cipher import BLOCK_BYTES, hide, reveal
 from raft.wire.messages import EMPTY_BYTES, ENTRIES_BYTES, MAX_DATAGRAM, PEER_BYTES, Message
 from raft.wire.seal import SEAL_BYTES
 from tests.support.keys import SECRET
 from tests.support.sealing import codec_to, session
-from tests.support.solo import Chip, offline, put
+from tests.support.solo import SECTORS, Chip, offline, put
 from tests.support.turns import turn_us
 
 ROUNDS = 6
@@ -30,6 +31,8 @@ COUNTED = 40  # runs whose garbage is counted
 APPEND_BYTES = 1200
 VOTERS = (1, 2, 3, 4, 5)
 NODES = {str(i): {"host": "127.0.0.1", "port": 0, "client_port": 0} for i in VOTERS}
+# All nodes use it in turn: once some have run, the heap is too fragmented for another.
+CHIP = Chip()
 
 
 class Bench:
@@ -46,7 +49,10 @@ class Bench:
             "id": 1, "cluster": "bench", "keys": [SECRET], "nodes": NODES, "state_kb": 8,
         }  # fmt: skip
         self.node = Node(config, events=Events(1, lambda line: None))
-        self.chip = Chip()
+        self.chip = CHIP
+        CHIP.takes_no_heap = False
+        for sector in range(SECTORS):
+            CHIP.writeblocks(sector, bytes(SECTOR_BYTES))
         self.node.open(self.chip)
         self.wire = offline(self.node)
         self.message = Message()
@@ -257,7 +263,7 @@ def main():
         turns.append(turn_us())
         for name, kind, options in FIGURES:
             bench = None
-            gc.collect()  # the next chip needs the last one's piece of heap
+            gc.collect()  # Each starts without the last one's garbage.
             bench = kind(*options)
             times[name].append(run_us(bench) / bench.each)
             taken[name] = garbage(bench) / bench.each
