@@ -4,8 +4,9 @@ import ast
 from collections import Counter, defaultdict
 from collections.abc import Callable, Container, Iterable
 from dataclasses import dataclass
+from itertools import chain
 
-from host_tools.toolchain.linker.program import Program
+from host_tools.toolchain.linker.program import Module, Program
 from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import walk
 
@@ -64,8 +65,8 @@ def candidates(
                 if isinstance(node, Function):
                     name = node.name[1:] if is_method else node.name
                     defined[name].append((module.name, node, home, is_method))
-        for call in module.nodes(ast.Call):
-            called[name := name_of(program, call)].append(call)
+        for name, calls in program.fact(_calls, module).items():
+            called[name] += calls
             callers[name].add(module.name)
     named = mentions(program)
     only_called = (
@@ -133,12 +134,23 @@ def is_fixed(program: Program, value: ast.expr) -> bool:
 
 def mentions(program: Program) -> Counter[str]:
     """How often the program uses each name, as `candidates` has it."""
-    named = Counter([node.attr for node in program.nodes(ast.Attribute)])
-    for name, count in Counter([node.id for node in program.nodes(ast.Name)]).items():
-        named[name[1:] if name[0] == "." else program.symbol(name)] += count
-    named.update(program.symbol(node.name) for node in program.nodes(ast.alias))
-    named.update(name for node in program.nodes(ast.Global) for name in node.names)
-    return named
+    modules = program.modules.values()
+    return Counter(chain.from_iterable(program.fact(_names, module) for module in modules))
+
+
+def _names(program: Program, module: Module) -> list[str]:
+    ids = [node.id for node in module.nodes(ast.Name)]
+    names = [name[1:] if name[0] == "." else program.symbol(name) for name in ids]
+    names += [node.attr for node in module.nodes(ast.Attribute)]
+    names += [program.symbol(node.name) for node in module.nodes(ast.alias)]
+    return names + [name for node in module.nodes(ast.Global) for name in node.names]
+
+
+def _calls(program: Program, module: Module) -> dict[str, list[ast.Call]]:
+    calls = defaultdict(list)
+    for call in module.nodes(ast.Call):
+        calls[name_of(program, call)].append(call)
+    return calls
 
 
 def _can_move(function: Function, without: Container[type]) -> bool:

@@ -2,17 +2,19 @@
 
 import ast
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 from itertools import chain, count
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from host_tools.toolchain.linker import freeing, origins, parser
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.scopes import Binder, Function, Imports
 from host_tools.toolchain.linker.traversal import STATEMENTS, Node, walk
+
+Fact = TypeVar("Fact")
 
 
 @dataclass
@@ -23,6 +25,7 @@ class Module:
     tree: ast.Module
     binder: Binder
     _index: defaultdict[type, list[Any]] = field(default_factory=lambda: defaultdict(list))
+    _facts: dict[object, object] = field(default_factory=dict)
 
     def nodes(self, cls: type[Node]) -> Sequence[Node]:
         """Its nodes of exactly that class, or all for `ast.AST`, in the order of `walk`."""
@@ -34,8 +37,9 @@ class Module:
         return index[cls]
 
     def changed(self) -> None:
-        """A pass must call this after it adds, moves or removes a node. Renaming needs no call."""
+        """A pass must call this after it adds, moves or removes a node."""
         self._index.clear()
+        self._facts.clear()
 
     def functions(self) -> list[Function]:
         return [node for node in walk(self.tree, STATEMENTS) if isinstance(node, Function)]
@@ -105,6 +109,17 @@ class Program:
         """See `Module.changed`."""
         for name in modules:
             self.modules[name].changed()
+
+    def renamed(self) -> None:
+        """A pass must call this after it renames anything in an unchanged module."""
+        for module in self.modules.values():
+            module._facts.clear()
+
+    def fact(self, find: Callable[["Program", Module], Fact], module: Module) -> Fact:
+        """The result of `find`, which is kept until the module changes or anything is renamed."""
+        if find not in module._facts:
+            module._facts[find] = find(self, module)
+        return cast(Fact, module._facts[find])
 
     def add_lazy_module(self, name: str) -> Module:
         """An empty module, as a piece of its own that functions import."""

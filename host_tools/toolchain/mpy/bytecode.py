@@ -8,6 +8,7 @@ the table is called by that, which costs a board nothing.
 from collections import Counter
 from collections.abc import Container, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import NamedTuple
 
 HEADER_BYTES = 4
@@ -43,8 +44,8 @@ class Function:
 
     place: of its name in the table, which takes `size` bytes. begin: its offset. around: the
     number of the function in which it is defined; of the module itself, -1. bytes: of all that it
-    takes. uses: how often it has the place of which name. stays: it isn't only there for a moment,
-    as the body of a module or a class is. arguments: the places of their names, if it has any.
+    takes. stays: it isn't only there for a moment, as the body of a module or a class is.
+    arguments: the places of their names, if it has any.
     """
 
     place: int
@@ -52,12 +53,16 @@ class Function:
     size: int
     around: int
     bytes: int
-    uses: Counter[int]
     stays: bool
     arguments: tuple[int, ...]
     is_generator: bool
     code: tuple[Instruction, ...]
     end: int  # the offset behind its code
+
+    @cached_property
+    def uses(self) -> Counter[int]:
+        """How often it has the place of which name."""
+        return Counter(self.arguments) + Counter(i.operand for i in self.code if has_name(i))
 
 
 class Module:
@@ -251,19 +256,17 @@ class Module:
         code = []
         while self._at < end:
             code.append(self._instruction())
-        uses = Counter(arguments) + Counter(i.operand for i in code if has_name(i))
         stays = all(i.code != STORE_NAME for i in code)
         return Function(
-            place, begin, length, around, size, uses, stays, arguments, is_generator, tuple(code),
-            end,
-        )  # fmt: skip
+            place, begin, length, around, size, stays, arguments, is_generator, tuple(code), end
+        )
 
     def _instruction(self) -> Instruction:
         at, code, operand = self._at, self._data[self._at], 0
         self._at += 1
-        if _operand(code) in (NAME, NUMBER):
+        if (kind := _operand(code)) in (NAME, NUMBER):
             operand = self._number()
-        elif _operand(code) == JUMP:
+        elif kind == JUMP:
             low = self._data[self._at]
             is_long = low >= 0x80
             high = self._data[self._at + is_long]  # a short jump may be the file's last instruction

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.toolchain.linker.program import Module
+from host_tools.toolchain.linker.program import Module, Program
 from host_tools.toolchain.linker.traversal import walk
 from tests.host_tools.linker import running
 
@@ -20,6 +20,21 @@ def checked_index(monkeypatch):
         return nodes(module, cls)
 
     monkeypatch.setattr(Module, "nodes", checked)
+
+
+@pytest.fixture(autouse=True)
+def checked_facts(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Fail if a pass renames something in a test's program without calling `Program.renamed`."""
+    fact = Program.fact
+
+    def checked(
+        program: Program, find: Callable[[Program, Module], object], module: Module
+    ) -> object:
+        if not module.name.startswith(("raft", "board")):
+            assert fact(program, find, module) == find(program, module), "the fact is outdated"
+        return fact(program, find, module)
+
+    monkeypatch.setattr(Program, "fact", checked)
 
 
 @pytest.fixture

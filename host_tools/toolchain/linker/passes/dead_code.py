@@ -12,14 +12,15 @@ from host_tools.toolchain.linker.passes.references import (
     Reference,
     References,
 )
-from host_tools.toolchain.linker.program import Program
+from host_tools.toolchain.linker.program import Module, Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import children, walk
+from host_tools.toolchain.linker.traversal import ALL, children, walk
 
 ASKING = ("getattr", "hasattr")  # for what a text names
 CHANGING = ("setattr", "delattr")  # which ask for nothing, but know it by its name
 
 Method = ast.FunctionDef | ast.AsyncFunctionDef
+_UP_TO_CLASSES = {**ALL, ast.ClassDef: ()}
 
 
 def drop(
@@ -42,12 +43,19 @@ def drop(
     for module in program.modules.values():
         for node in module.nodes(ast.ClassDef):
             body = [s for s in node.body if not isinstance(s, Method) or id(s) in reached.methods]
-            node.body = body or [ast.Pass()]
+            _set_body(module, node, body or [ast.Pass()])
             for method in node.body:
                 if isinstance(method, Method):
                     body = [s for s in method.body if not reached.is_unread(s, node.name)]
-                    method.body = body or [ast.Pass()]
-        module.tree.body = [s for s in module.tree.body if id(s) in reached.statements]
+                    _set_body(module, method, body or [ast.Pass()])
+        _set_body(module, module.tree, [s for s in module.tree.body if id(s) in reached.statements])
+
+
+def _set_body(
+    module: Module, node: ast.Module | ast.ClassDef | Method, body: list[ast.stmt]
+) -> None:
+    if body != node.body:
+        node.body = body
         module.changed()
 
 
@@ -79,23 +87,29 @@ class _Reached:
         self.statements.add(id(statement))
         self._look_through(statement)
 
-    def _look_through(self, node: ast.AST) -> None:
-        if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load) and ":" in node.id:
-            self.ask_for(node.id)
-        elif isinstance(node, ast.Name) and node.id.startswith("."):
-            self.ask_objects_for(node.id[1:], self._references.of(node))
-        elif isinstance(node, ast.alias) and ":" in node.name:
-            self.ask_for(node.name)
-        elif isinstance(node, ast.Attribute):
-            self.ask_objects_for(node.attr, self._references.of(node))
-        elif isinstance(node, ast.Global):
-            for name in node.names:
-                self.ask_for(name)
-        elif isinstance(node, ast.Call):
-            for name in asked_by_text(node, self._texts):
-                self.ask_objects_for(name, Reference())
+    def _look_through(self, code: ast.AST) -> None:
+        for node in walk(code, _UP_TO_CLASSES):
+            if type(node) is ast.Name:
+                if ":" in node.id and isinstance(node.ctx, ast.Load):
+                    self.ask_for(node.id)
+                elif node.id.startswith("."):
+                    self.ask_objects_for(node.id[1:], self._references.of(node))
+            elif type(node) is ast.Attribute:
+                self.ask_objects_for(node.attr, self._references.of(node))
+            elif type(node) is ast.Call:
+                for name in asked_by_text(node, self._texts):
+                    self.ask_objects_for(name, Reference())
+            elif type(node) is ast.alias and ":" in node.name:
+                self.ask_for(node.name)
+            elif type(node) is ast.Global:
+                for name in node.names:
+                    self.ask_for(name)
+            elif type(node) is ast.ClassDef:
+                self._look_through_class(node)
+
+    def _look_through_class(self, node: ast.ClassDef) -> None:
         for child in children(node):
-            if isinstance(node, ast.ClassDef) and isinstance(child, Method):
+            if isinstance(child, Method):
                 for part in (*child.decorator_list, *child.args.defaults):
                     self._look_through(part)
                 self._take_or_keep(child, node.name)

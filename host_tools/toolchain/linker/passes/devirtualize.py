@@ -22,11 +22,11 @@ def tell_apart(program: Program, kept: Container[str], others: Container[str]) -
     flow = Flow(program, others)
     found = flow.solve()
     families = private_names.families(program)
-    classes = list(program.nodes(ast.ClassDef))
+    classes = private_names.all_members(program)
     owners: defaultdict[str, set[str]] = defaultdict(set)  # attribute -> families that have it
     unknown: set[str] = set()  # attributes of classes that only a function knows
-    for node in classes:
-        for name in private_names.named(node):
+    for node, members in classes.items():
+        for name in map(private_names.name_of, members):
             owners[name].add(families[node.name])
             if node.name not in flow.classes:
                 unknown.add(name)
@@ -54,9 +54,10 @@ def tell_apart(program: Program, kept: Container[str], others: Container[str]) -
         new = {own: private_names.apart(name, group) for own, group in groups.items()}
         for attribute, has in all_asked:
             attribute.attr = new[min(has)]
-        for node in classes:
+        for node, members in classes.items():
             if families[node.name] in new:
-                private_names.rename(node, {name: new[families[node.name]]})
+                private_names.rename(members, {name: new[families[node.name]]})
+    program.renamed()
 
 
 def _groups(owners: set[str], asked: Sequence[set[str]]) -> dict[str, str]:

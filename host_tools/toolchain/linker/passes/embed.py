@@ -82,7 +82,8 @@ def _dissolve(part: ast.ClassDef, slot: str, own: str) -> list[ast.stmt]:
     if len(uses) != sum(isinstance(m, ast.Attribute) for m in private_names.members(part)):
         raise LinkError(f"{part.name} is a part, so it can't pass `self` on")
 
-    private_names.rename(part, {name: private_names.apart(name, slot) for name in _members(part)})
+    new = {name: private_names.apart(name, slot) for name in _members(part)}
+    private_names.rename(private_names.members(part), new)
     del constructor.body[0]
     _ToOwner(part_self, back).visit(part)
     part.body.remove(constructor)

@@ -7,9 +7,10 @@ that feature go with them. An attribute that gets only constants and is never re
 import ast
 from collections import defaultdict
 from collections.abc import Container, Iterator, Mapping
+from typing import get_args
 
 from host_tools.toolchain.linker import parser
-from host_tools.toolchain.linker.program import Program
+from host_tools.toolchain.linker.program import Module, Program
 from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import Transformer, clone, walk
 
@@ -18,7 +19,7 @@ def replace(program: Program, kept: Container[str]) -> bool:
     """Returns whether it found any. kept: the names that others may use, or other objects have."""
     fixed = _fixed(program, kept)
     for module in program.modules.values():
-        if not fixed.keys().isdisjoint(map(_member, module.nodes(ast.AST))):
+        if not fixed.keys().isdisjoint(program.fact(_members, module).values()):
             _Replacer(fixed).visit(module.tree)
             module.changed()
     return bool(fixed)
@@ -30,8 +31,8 @@ def _fixed(program: Program, kept: Container[str]) -> dict[str, ast.expr]:
     values: defaultdict[str, list[ast.expr]] = defaultdict(list)
     read: set[str] = set()
     others = {*_of_modules(program), *_in_generators(program)}
-    for node in program.nodes(ast.AST):
-        if name := _member(node):
+    for module in program.modules.values():
+        for node, name in program.fact(_members, module).items():
             if not _is_plain(node):
                 others.add(name)
             elif node in given:
@@ -58,10 +59,11 @@ def _of_modules(program: Program) -> Iterator[str]:
 
 def _in_generators(program: Program) -> Iterator[str]:
     """A function would be no generator any more if its last `yield` were in a dead branch."""
-    for function in program.nodes(ast.FunctionDef):
-        nodes = walk(function)
-        if any(isinstance(node, ast.Yield | ast.YieldFrom) for node in nodes):
-            yield from map(_member, nodes)
+    for module in program.modules.values():
+        yields = {*module.nodes(ast.Yield), *module.nodes(ast.YieldFrom)}
+        for function in module.nodes(ast.FunctionDef) if yields else ():
+            if not yields.isdisjoint(nodes := walk(function)):
+                yield from map(_member, nodes)
 
 
 def _assigned_constants(program: Program) -> Iterator[tuple[ast.AST, ast.expr]]:
@@ -70,6 +72,12 @@ def _assigned_constants(program: Program) -> Iterator[tuple[ast.AST, ast.expr]]:
         match node.value:
             case ast.Constant(None | int() | "") | ast.Tuple([]):
                 yield from ((target, node.value) for target in node.targets)
+
+
+def _members(program: Program, module: Module) -> dict[ast.AST, str]:
+    """The nodes that use or define an attribute, and its name."""
+    classes = get_args(ast.Attribute | ast.Name | Function | ast.ClassDef)
+    return {node: name for cls in classes for node in module.nodes(cls) if (name := _member(node))}
 
 
 def _member(node: ast.AST) -> str:

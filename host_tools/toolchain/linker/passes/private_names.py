@@ -7,10 +7,10 @@ of its own, which can be inlined or renamed by itself.
 import ast
 import builtins
 from collections import Counter
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import get_args
 
-from host_tools.toolchain.linker.program import Program
+from host_tools.toolchain.linker.program import Module, Program
 from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import ALL, walk
 
@@ -22,10 +22,11 @@ _IN_ONE_CLASS = {**ALL, ast.ClassDef: ()}  # A nested class has members of its o
 def tell_apart(program: Program, kept: set[str]) -> None:
     """Add its class to such a name: `_begin@raft.wire.seal.Seal`. kept: names that stay."""
     related = families(program)
-    alone = _alone(program) - kept
-    for node in program.nodes(ast.ClassDef):
-        family = related[node.name]
-        rename(node, {name: apart(name, family) for name in alone if not name.startswith("__")})
+    alone = {name for name in _alone(program) - kept if not name.startswith("__")}
+    for node, own in all_members(program).items():
+        names = alone.intersection(map(name_of, own))
+        rename(own, {name: apart(name, related[node.name]) for name in names})
+    program.renamed()
 
 
 def apart(name: str, family: str) -> str:
@@ -35,7 +36,7 @@ def apart(name: str, family: str) -> str:
 
 def _alone(program: Program) -> set[str]:
     """The names that nobody asks for but methods, by `self`."""
-    own = Counter(name for node in program.nodes(ast.ClassDef) for name in named(node))
+    own = Counter(name_of(member) for own in all_members(program).values() for member in own)
     everywhere = Counter(_all(program))
     return {name for name, times in own.items() if times == everywhere[name]}
 
@@ -80,6 +81,16 @@ def members(node: ast.ClassDef) -> Iterator[ast.AST]:
                 yield inner
 
 
+def all_members(program: Program) -> dict[ast.ClassDef, list[ast.AST]]:
+    """The `members` of each class."""
+    found = (program.fact(_members_by_class, module) for module in program.modules.values())
+    return {node: own for by_class in found for node, own in by_class.items()}
+
+
+def _members_by_class(program: Program, module: Module) -> dict[ast.ClassDef, list[ast.AST]]:
+    return {node: list(members(node)) for node in module.nodes(ast.ClassDef)}
+
+
 def _first_argument(statement: ast.stmt) -> str:
     """The name by which a method knows its object."""
     if not isinstance(statement, Function) or not statement.args.args:
@@ -110,9 +121,9 @@ def _all(program: Program) -> Iterator[object]:
     yield from (node.value for node in program.nodes(ast.Constant))  # for `getattr`
 
 
-def rename(node: ast.ClassDef, new: dict[str, str]) -> None:
-    """Give what a class names as its own these names."""
-    for member in list(members(node)):
+def rename(own: Iterable[ast.AST], new: dict[str, str]) -> None:
+    """Give the `members` of a class these names."""
+    for member in list(own):
         name = new.get(name_of(member))
         if name is None:
             continue

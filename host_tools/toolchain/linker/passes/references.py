@@ -5,7 +5,7 @@ It may refer to the member `name` of every class, unless the code or a declarati
 
 import ast
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from host_tools.toolchain.linker.passes import private_names
 from host_tools.toolchain.linker.program import Program
@@ -20,8 +20,7 @@ ASSIGNED = "="  # This receiver stands for every assignment.
 FOREIGN = "<foreign>"  # This is the family of a module that isn't linked, such as `time`.
 
 
-@dataclass(frozen=True)
-class Reference:
+class Reference(NamedTuple):
     """One use of a member's name. family: that of the receiver's class, if the code shows it."""
 
     receivers: tuple[str, ...] = ()
@@ -37,8 +36,8 @@ class References:
         self._families = private_names.families(program)
         self._own = {
             member: self._families[node.name]
-            for node in program.nodes(ast.ClassDef)
-            for member in private_names.members(node)
+            for node, members in private_names.all_members(program).items()
+            for member in members
         }
         modules = program.modules.values()
         self._modules = {node: m.name for m in modules for node in m.nodes(ast.Attribute)}

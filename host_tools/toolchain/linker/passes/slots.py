@@ -26,6 +26,7 @@ def share(program: Program) -> None:
             for name, place in _places(uses).items():
                 for named, part in uses.found[name].nodes:
                     setattr(named, part, place)
+    program.renamed()
 
 
 def is_dear(function: Function) -> bool:
