@@ -9,13 +9,16 @@ import json
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from host_tools.config import boards
 from host_tools.config.boards import PSRAM_BYTES, USUAL_HEAP_BYTES, Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.device import firmware_image
-from host_tools.device.repl import Repl
 from host_tools.files import make_folder, write_whole
+
+if TYPE_CHECKING:
+    from host_tools.device.repl import Repl
 
 FOLDER = "symbols"  # beside cluster.toml, with the other records of deployments
 # A heap grows a second time only if ESP-IDF keeps this much. A node on an ESP32 works with 34 KB;
@@ -59,7 +62,7 @@ class Measured:
         return self.bytes >= PSRAM_BYTES
 
 
-def measure(repl: Repl) -> Measured:
+def measure(repl: "Repl") -> Measured:
     """Raises ReplError."""
     total, largest, free, was_on, machine = repl.value(MEASURE)
     if total >= PSRAM_BYTES:

@@ -21,6 +21,12 @@ IDENTIFYING = (
     "unique_id",
 )  # With these attributes, an app can tell its boards apart.
 UNCHECKED = "so only its sources were checked"
+WORKER = """\
+from host_tools import garbage
+with garbage.collected_seldom():
+    from host_tools.dry_run import worker
+    worker.main()
+"""
 
 
 @dataclass(frozen=True)
@@ -58,7 +64,7 @@ def run(cluster: Cluster, members: Iterable[Member]) -> dict[Member, Outcome]:
 
 def _call_worker(request: object) -> tuple[BytesIO, str]:
     """Return its output, and why that may be incomplete."""
-    command = [sys.executable, "-P", "-m", "host_tools.dry_run.worker"]
+    command = [sys.executable, "-P", "-c", WORKER]
     # Without links, since the worker tells its own frames by their real paths
     path = os.pathsep.join(map(os.path.realpath, sys.path))
     with tempfile.TemporaryDirectory(prefix="raft-dry-run-", ignore_cleanup_errors=True) as folder:

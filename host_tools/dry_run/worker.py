@@ -7,6 +7,7 @@ import warnings
 
 from host_tools.dry_run.confinement import confine
 from host_tools.dry_run.rehearsal import Rehearsal
+from host_tools.simulation import importer
 
 
 def main() -> None:
@@ -16,12 +17,9 @@ def main() -> None:
     warnings.simplefilter("ignore")
     # The rehearsals read the project's files now, since that isn't possible afterwards.
     rehearsals = [Rehearsal(cluster, member) for member in members]
+    importer.write_bytecode()
     confine(len(rehearsals))
     for rehearsal in rehearsals:
         pickle.dump(rehearsal.perform(), pipe)
         pipe.flush()
     os._exit(0)  # An orderly exit would run the `finally` blocks of the apps.
-
-
-if __name__ == "__main__":
-    main()

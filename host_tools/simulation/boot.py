@@ -12,6 +12,7 @@ import builtins
 import threading
 import traceback
 from collections.abc import Callable, Coroutine
+from functools import cache
 from types import FrameType, ModuleType
 from typing import TYPE_CHECKING, Any
 
@@ -287,6 +288,8 @@ class Boot:
         modules.add_own(names, variables_of, importer.module, self.board.circuit)
 
     def _on_load(self, module: ModuleType) -> None:
+        if module.__name__ == "raft.loader":  # It searches its tables for each module at each load.
+            vars(module)["_is_listed"] = cache(module._is_listed)
         if module.__name__ == "raft.interpreter":
             vars(module).update(self._interpreter())
         elif module.__name__ == "board":

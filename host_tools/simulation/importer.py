@@ -4,16 +4,20 @@ import __future__
 
 import ast
 import builtins
+import compileall
 import importlib
 import importlib.util
 import os
+import sys
 from collections.abc import Callable, Container, Mapping, Sequence
 from functools import cache
+from importlib.machinery import SourceFileLoader
 from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
 from host_tools import syntax
+from host_tools.folders import FIRMWARE
 from host_tools.simulation import instrument
 from host_tools.virtual.hardware.modules import MISSING_MODULES, missing_module
 
@@ -159,6 +163,13 @@ class Importer:
         return module
 
 
+def write_bytecode() -> None:
+    """Update the firmware's bytecode files, for a process that won't be allowed to write them."""
+    if not sys.dont_write_bytecode and os.access(FIRMWARE, os.W_OK):
+        for package in FIRMWARE_PACKAGES:
+            compileall.compile_dir(FIRMWARE / package, quiet=2)
+
+
 def _is_module(stem: Path) -> bool:
     """Capitals count, as on a board: Windows and macOS would take node.py for `raft.Node`."""
     found = stem if stem.is_dir() else stem.with_name(f"{stem.name}.py")
@@ -188,7 +199,9 @@ def _compiled(
     text: str, file: str, counts_turns: bool, has_probes: bool, has_values: bool, flags: int
 ) -> CodeType:
     if not counts_turns:
-        return compile(text, file, "exec")
+        is_shipped = Path(file).is_relative_to(FIRMWARE) and text == _firmware_text(Path(file))
+        cached = SourceFileLoader(file, file).get_code(file) if is_shipped else None
+        return cached or compile(text, file, "exec")
     tree = syntax.parse(text, file)
     if has_probes:
         instrument.add_probes(tree, file, has_values)

@@ -17,8 +17,10 @@ from host_tools.testing.schedule import Options, Outcome
 WORKER = """\
 import signal
 signal.signal(signal.SIGINT, signal.SIG_IGN)
-from host_tools.testing import worker
-worker.main()
+from host_tools import garbage
+with garbage.collected_seldom():
+    from host_tools.testing import worker
+    worker.main()
 """
 
 
@@ -35,7 +37,7 @@ def outcomes(
     timelines.
     """
     runs = [(seed, options.has_faults) for seed in seeds] + [(seeds[0], False)] * options.has_faults
-    count = min(len(seeds), os.cpu_count() or 1)
+    count = min(len(runs), os.cpu_count() or 1)
     with ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
         requests = [(options, runs[first::count], bool(trace)) for first in range(count)]

@@ -1,8 +1,10 @@
 """The modules that a board has by itself: built in, or installed there with `mip`."""
 
 from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING
 
-from host_tools.device.repl import Repl
+if TYPE_CHECKING:
+    from host_tools.device.repl import Repl
 
 # What stock MicroPython has on an ESP32: `help("modules")` of 1.22 to 1.26. Many of them have an
 # older name, too, with a `u` before it.
@@ -36,7 +38,7 @@ def without_file(names):
 """
 
 
-def absent(repl: Repl, modules: Collection[str]) -> list[str]:
+def absent(repl: "Repl", modules: Collection[str]) -> list[str]:
     """Those of these modules that the board has neither built in nor among its files.
 
     None is loaded: who knows what it does then. Raises ReplError.
