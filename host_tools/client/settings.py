@@ -59,7 +59,8 @@ def is_record(key: bytes, value: bytes) -> bool:
     """Whether boards have written it, to declare settings."""
     if key == rules.FORMAT_KEY:
         return bool(value == rules.FORMAT)
-    return bool(re.fullmatch(rules.PAGES + PAGE_NUMBERS, key) and page_in(value, _row)[1])
+    is_page = key.startswith(rules.PAGES) and re.fullmatch(rules.PAGES + PAGE_NUMBERS, key)
+    return bool(is_page and page_in(value, _row)[1])
 
 
 def read(asks: Exchange, deadline: float = 0.0) -> Steps[list[Declaration]]:

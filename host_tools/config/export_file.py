@@ -16,7 +16,8 @@ MARK = "raftctl_export"  # the member that holds the format number; a plain obje
 MAX_BYTES = 8 << 20  # of any file but an export, which is as large as its store
 _EXPORT = re.compile(rb'(\xef\xbb\xbf)?\s*\{\s*"%s"' % MARK.encode())
 
-_LAYOUT = dict.fromkeys(b"\t\n\r")
+_CONTROL = re.compile("[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")  # all but tabs and line ends
+_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False).encode
 
 
 class ExportFileError(FileError):
@@ -80,15 +81,11 @@ def _as_text(data: bytes) -> str | None:
     except UnicodeDecodeError:
         return None
     # Not `isprintable`: its answer depends on Python's version, and so would the file.
-    return None if re.search("[\0-\x1f\x7f-\x9f]", text.translate(_LAYOUT)) else text
+    return None if _CONTROL.search(text) else text
 
 
 def _base64(data: bytes) -> str:
     return base64.b64encode(data).decode()
-
-
-def _json(value: Any) -> str:
-    return json.dumps(value, ensure_ascii=False, allow_nan=False)
 
 
 def read(file: IO[bytes]) -> bytes:
