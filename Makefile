@@ -148,6 +148,7 @@ lint: $(VENV)/dev $(TYPESCRIPT)  ## check style and types, the firmware's for th
 	@$(BIN)/ruff check
 	@$(BIN)/ruff format --check
 	@PYTHONPATH=firmware $(BIN)/lint-imports --config .ci/imports.toml --no-cache
+	@PYTHONPATH=firmware $(BIN)/lint-imports --config .ci/library.toml --no-cache
 	@$(MYPY)
 	@echo "The same for the source that raft/__init__.pyi hides:"
 	@$(MYPY) --cache-dir .mypy_cache/hidden firmware/raft/__init__.py

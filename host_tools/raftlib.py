@@ -13,23 +13,27 @@ from host_tools.folders import FIRMWARE
 sys.path.insert(0, str(FIRMWARE))
 
 from board.ota import excuses
-from raft import interpreter, kv, limits, loader, members, requests, shared, verdict, version
-from raft.capacity import table as capacity
+from raft import interpreter, limits, loader, members, requests, version
+from raft.app.data import shared
+from raft.app.daytime import clock, spelling, timetable
+from raft.app.job_control import control
+from raft.app.locks import hold_format
+from raft.app.locks import holds as hold_review
+from raft.app.schedules import decision, history, interval, leads, ledger
+from raft.app.settings import entry as setting_entry
+from raft.app.settings import form as setting_form
+from raft.app.settings import publish as setting_publish
+from raft.app.settings import reading_form, reading_keys, sensors
+from raft.app.settings import rules as setting_rules
 from raft.consensus.state import ROLES
-from raft.daytime import clock, spelling, timetable
-from raft.fsm import expiry, machines, sessions
-from raft.fsm.machines import EXPIRING, Machines
+from raft.health import restarts as restart_rules
+from raft.health import summaries, verdict
 from raft.interpreter import draw, sync, sync_folder
-from raft.locks import hold_format
-from raft.locks import holds as hold_review
+from raft.node.capacity import table as capacity
+from raft.node.server import admin, watchers
 from raft.refusals import StoreError
-from raft.schedules import control, decision, history, interval, leads, ledger
-from raft.server import admin, watchers
-from raft.settings import entry as setting_entry
-from raft.settings import form as setting_form
-from raft.settings import publish as setting_publish
-from raft.settings import reading_form, reading_keys, sensors
-from raft.settings import rules as setting_rules
+from raft.state import counters, expiry, kv, listing, machines, padded, records, sessions
+from raft.state.machines import EXPIRING, Machines
 from raft.storage import files as log_files
 from raft.storage import repair, sector
 from raft.storage.compaction import Compaction, sectors_needed
@@ -37,8 +41,6 @@ from raft.storage.log import Log
 from raft.storage.note_file import NOTE_FILE, NoteFile
 from raft.storage.recovery import read_note
 from raft.storage.store import Store
-from raft.values import counters, listing, padded, records, summaries
-from raft.values import restarts as restart_rules
 from raft.wire import access, board_requests, client_codec, handshake, messages, seal, udp
 
 LEARNER, OUT = "learner", "out"  # what a node without a vote, and a removed one, call their roles

@@ -21,14 +21,14 @@ from raft.interpreter import (
     collect_early,
 )
 from raft.loader import BEFORE_NODE, end_stage
-from raft.report.events import Events
+from raft.node.events import Events
 
 if IS_CLIENT:
     from board.sleep import woken
 
 # What a node consists of is loaded in these parts, with a collection behind each: what is loaded
 # takes a third more for a moment.
-PARTS = ("raft.node",)
+PARTS = ("raft.node.node",)
 CLIENT_PARTS = ("raft.remote.driver",)
 CONFIG_FILE = "raft-node.json"  # as in raft/config.py
 

@@ -17,7 +17,7 @@ from board.supervision.tasks import Tasks
 from board.supervision.watched import watch_own_tasks
 from raft.interpreter import APP_CREATES_TASKS, APP_HAS_SETTINGS, IS_CLIENT, on_stopped_clock
 from raft.loader import BEFORE_OPEN, PREPARATION_CODE, end_stage, free_code
-from raft.report.events import Events
+from raft.node.events import Events
 from raft.wire.board_requests import FAILURE, LINES, TYPE_AT
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -84,7 +84,7 @@ class Board:
             if IS_CLIENT:
                 from raft.remote.driver import Driver as Node
             else:
-                from raft.node import Node  # type: ignore[assignment]
+                from raft.node.node import Node  # type: ignore[assignment]
 
             node = Node(self.config)
             self.run_node(node, node.serve, False)
@@ -192,7 +192,7 @@ def prepared(board, folder, settings, events, tasks):
     from raft.program import Node
 
     if APP_HAS_SETTINGS:  # Loaded before the app, for the reason that `boot.load_node` gives.
-        from raft.settings.form import row_of  # noqa: F401
+        from raft.app.settings.form import row_of  # noqa: F401
 
     Node.deployed_on = board
     gc.collect()

@@ -1,22 +1,13 @@
-"""Types for the firmware's own annotations. This module doesn't exist at run time."""
+"""Aliases for the firmware's own annotations. This module doesn't exist at run time.
+
+`make lint` can't see its imports, so it has none from the firmware.
+"""
 
 from typing import Any
 
 from typing_extensions import TypeAlias
 
-from raft.consensus.memory_log import MemoryLog
-from raft.node import Node
-from raft.remote.driver import Driver as ClientDriver
-from raft.schedules.daily import Daily
-from raft.schedules.interval import Interval
-from raft.storage.log import Log as Log
-
 Address: TypeAlias = tuple[str, int] | bytes
-AnyLog: TypeAlias = Log | MemoryLog
 Buffer: TypeAlias = bytes | bytearray | memoryview
 Snapshot: TypeAlias = Any  # type: ignore[explicit-any] # Each kind of log has its own class.
-Ticks: TypeAlias = int
-Timing: TypeAlias = Daily | Interval
-
-class Driver(Node, ClientDriver):  # type: ignore[misc]
-    """The base of an app's node. `IS_CLIENT` chooses one of the two, and mypy checks both cases."""
+Ticks: TypeAlias = Any  # type: ignore[explicit-any] # The stubs of each version have their own class.

@@ -25,8 +25,8 @@ The node reads that file from its working directory.
   (TinyUSB console), `xtensawin` or `rv32imc` (architecture), `espnow` (the channel), `offline`
   (ESP-NOW alone), `lease` (link the code for lease reads), `romfs`, `released`, `cpu_mhz`.
 - app: `name` of an app in `apps/`; other keys become `node.settings`. Default: none.
-- clock: `zone` (raft/daytime/timetable.py) and `server` (host and port, for SNTP). Default: none.
-  `start`: the node keeps the time from its start, and not only from the app's first use.
+- clock: `zone` (raft/app/daytime/timetable.py) and `server` (host and port, for SNTP). Default:
+  none. `start`: the node keeps the time from its start, and not only from the app's first use.
 - entry: the module that runs the app. Default: `apps.NAME`.
 - shared: what the board shares with the app: `wifi`, `rtc`, `files`, `timer`. Default: none.
 - source: identifies the app and its code, for the verdict (manual/protocol.md). Default: none.
@@ -45,8 +45,8 @@ import json
 from binascii import unhexlify
 
 from raft.consensus.state import ELECTION_MS, HEARTBEAT_MS
-from raft.fsm.sessions import SESSION_S
 from raft.members import LEARNER, MAX_MEMBERS, VOTER, Members, record
+from raft.state.sessions import SESSION_S
 from raft.wire.seal import KEY_BYTES, keys_of
 
 FILE = "raft-node.json"  # Many apps have a config.json of their own.

@@ -9,7 +9,7 @@ Firmware loads code with a plain import inside a function. The tables below say 
   a module must keep no state in its globals. One that is imported at short intervals calls `keep`.
   Those of raft.consensus have no source file: the linker makes them of the core's methods, as
   host_tools/toolchain/firmware/core_layout.py lists them. Unlinked, the whole core is resident.
-  raft.api.mistakes has no source either: the linker moves the messages of an app's errors there.
+  raft.app.mistakes has no source either: the linker moves the messages of an app's errors there.
 - A function or method that only a start needs is set to None afterwards, in a heap of any size.
 
 A large heap keeps modules. Each table is one string, with a space after each name, because a
@@ -47,42 +47,47 @@ BEFORE_RUN = (
 )
 
 ON_DEMAND = (
+    "board.levels board.logs board.versions "
     "board.app.failed_load board.app.probation board.app.scale "
-    "board.levels board.logs board.versions board.ota.acceptance board.ota.excuses "
-    "board.ota.facts board.ota.orders board.ota.reuse board.ota.trial board.ota.update "
+    "board.ota.acceptance board.ota.excuses board.ota.facts board.ota.orders board.ota.reuse "
+    "board.ota.trial board.ota.update "
     "board.radio.channels board.radio.heal board.radio.retry board.radio.roaming "
     "board.radio.statuses board.radio.strongest "
     "board.serial.introduction board.serial.links "
     "board.storage.replay "
-    "board.supervision.blocked board.supervision.halt board.supervision.reboot "
-    "board.supervision.dead_tasks board.supervision.self_restart "
-    "raft.api.first_copy raft.api.mistakes raft.api.opening raft.api.preview raft.api.session "
-    "raft.capacity.overfull raft.capacity.publisher raft.capacity.review raft.capacity.table "
+    "board.supervision.blocked board.supervision.dead_tasks board.supervision.halt "
+    "board.supervision.reboot board.supervision.self_restart "
+    "raft.app.mistakes "
+    "raft.app.data.contract raft.app.data.first_copy raft.app.data.local_keys "
+    "raft.app.data.opening raft.app.data.preview raft.app.data.session "
+    "raft.app.daytime.readings raft.app.daytime.sntp_query raft.app.daytime.spelling "
+    "raft.app.job_control.commands raft.app.job_control.control "
+    "raft.app.locks.backoff raft.app.locks.holds "
+    "raft.app.schedules.declare raft.app.schedules.due raft.app.schedules.history "
+    "raft.app.schedules.leads raft.app.schedules.losses raft.app.schedules.recorder "
+    "raft.app.schedules.replay raft.app.schedules.rests raft.app.schedules.slack "
+    "raft.app.schedules.transitions "
+    "raft.app.settings.form raft.app.settings.new_reading raft.app.settings.publish "
+    "raft.app.settings.reading_form raft.app.settings.sensors raft.app.settings.stale "
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
     "raft.consensus.trust raft.consensus.upkeep "
-    "raft.fsm.changes raft.fsm.contract raft.fsm.expiry "
-    "raft.founding.adoption raft.founding.claims raft.founding.first_id raft.founding.meeting "
-    "raft.founding.voting "
-    "raft.daytime.readings raft.daytime.sntp_query raft.daytime.spelling "
-    "raft.locks.backoff raft.locks.holds "
-    "raft.schedules.control raft.schedules.declare raft.schedules.history "
-    "raft.schedules.losses raft.schedules.rests "
-    "raft.schedules.recorder raft.schedules.replay raft.schedules.slack "
-    "raft.schedules.commands raft.schedules.due raft.schedules.leads raft.schedules.transitions "
-    "raft.remote.agent raft.report.app_fields raft.report.node_fields raft.report.pages "
-    "raft.report.incidents raft.report.fixed_fields raft.report.job_fields "
-    "raft.report.machine_fields raft.report.member_states raft.report.peer_fields "
-    "raft.report.page_reply raft.report.status raft.report.store_fields "
-    "raft.report.task_fields raft.server.admin raft.server.handover "
-    "raft.server.crowd raft.server.reaper raft.server.steady raft.server.stuck "
-    "raft.server.texts raft.server.vetoes raft.server.watchers "
-    "raft.settings.form raft.settings.publish raft.settings.reading_form raft.settings.sensors "
-    "raft.settings.new_reading raft.settings.stale "
-    "raft.storage.damage "
-    "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
-    "raft.storage.repair raft.storage.snapshot_start raft.storage.write_out "
-    "raft.values.json_text raft.values.listing raft.values.local_keys raft.verdict "
-    "raft.values.restarts "
+    "raft.health.restarts raft.health.verdict "
+    "raft.node.capacity.overfull raft.node.capacity.publisher raft.node.capacity.review "
+    "raft.node.capacity.table "
+    "raft.node.founding.adoption raft.node.founding.claims raft.node.founding.first_id "
+    "raft.node.founding.meeting raft.node.founding.voting "
+    "raft.node.report.app_fields raft.node.report.fixed_fields raft.node.report.incidents "
+    "raft.node.report.job_fields raft.node.report.machine_fields raft.node.report.member_states "
+    "raft.node.report.node_fields raft.node.report.page_reply raft.node.report.pages "
+    "raft.node.report.peer_fields raft.node.report.status raft.node.report.store_fields "
+    "raft.node.report.task_fields "
+    "raft.node.server.admin raft.node.server.crowd raft.node.server.handover "
+    "raft.node.server.reaper raft.node.server.steady raft.node.server.stuck raft.node.server.texts "
+    "raft.node.server.vetoes raft.node.server.watchers "
+    "raft.remote.agent "
+    "raft.state.changes raft.state.expiry raft.state.json_text raft.state.listing "
+    "raft.storage.damage raft.storage.journal raft.storage.mending raft.storage.read_back "
+    "raft.storage.reclaim raft.storage.repair raft.storage.snapshot_start raft.storage.write_out "
     "raft.wire.client_codec raft.wire.hellos raft.wire.questions "
 )
 
@@ -98,14 +103,14 @@ MAKING_CODE = (
     "board.app.limited:Limits.__init__ board.app.outputs:Output.__init__ "
     "board.radio.wifi:Wifi.__init__ board.supervision.tasks:Tasks.__init__ "
     "board.supervision.watchdog:Watchdog.__init__ "
-    "raft.node:Node.__init__ raft.program:Node.__init__ "
+    "raft.node.node:Node.__init__ raft.program:Node.__init__ "
 )
 # This code goes once the node or the client is open.
 START_CODE = (
     "board.stages:_start_parts board.stages:_watch_links board.stages:_connect_parts "
     "board.stages:_wait_for_network board.stages:_recall_failure board.stages:_start_app "
     "board.stages:_end_start "
-    "raft.program:Node.begin raft.settings.declared:Declared.__init__ "
+    "raft.program:Node.begin raft.app.settings.declared:Declared.__init__ "
     "board.radio.espnow:EspNow.__init__ board.radio.health:Health.__init__ "
     "board.radio.link:Link.__init__ board.serial.console:Console.__init__ "
     "raft.remote.driver:Driver.__init__ "
@@ -114,19 +119,19 @@ CLIENT_START_CODE = "board.stages:open_client "
 # A node frees this too. A client board still makes some of these objects later.
 NODE_START_CODE = (
     "board.stages:open_node board.stages:_open_log board.stages:_limit_pauses "
-    "raft.node:Node.open raft.node:Node._use_blobs "
+    "raft.node.node:Node.open raft.node.node:Node._use_blobs "
     "raft.consensus.raft:Raft.__init__ raft.consensus.state:Ready.__init__ "
-    "raft.fsm.machines:Machines.__init__ raft.fsm.machines:Machines.max_bytes "
-    "raft.fsm.sessions:Sessions.__init__ raft.fsm.sessions:Sessions.max_bytes "
-    "raft.capacity.capacities:Capacities.__init__ raft.kv:KeyValue.__init__ "
-    "raft.report.reporter:Reporter.__init__ raft.server.service:Service.__init__ "
+    "raft.state.machines:Machines.__init__ raft.state.machines:Machines.max_bytes "
+    "raft.state.sessions:Sessions.__init__ raft.state.sessions:Sessions.max_bytes "
+    "raft.node.capacity.capacities:Capacities.__init__ raft.state.kv:KeyValue.__init__ "
+    "raft.node.report.reporter:Reporter.__init__ raft.node.server.service:Service.__init__ "
     "raft.storage.compaction:Compaction.__init__ "
     "raft.storage.log:Log.__init__ raft.storage.log:Log.configurations "
     "raft.storage.ring:Snapshot.copy "
     "raft.storage.sector:Reader.__init__ raft.storage.sector:Reader.before "
     "raft.storage.sector:Reader.numbers "
     "raft.storage.store:Store.__init__ "
-    "raft.values.blobs:Blobs.__init__ "
+    "raft.state.blobs:Blobs.__init__ "
     "raft.wire.access:Gate.__init__ raft.wire.handshake:Greeter.__init__ "
     "raft.wire.messages:Codec.__init__ raft.wire.seal:Key.__init__ raft.wire.seal:Seal.__init__ "
 )
@@ -134,8 +139,9 @@ NODE_START_CODE = (
 WATCHDOG_CODE = "board.supervision.watchdog:Watchdog.step "
 
 _FOR_STATUS = (
-    "raft.report.status raft.report.node_fields raft.report.peer_fields raft.report.fixed_fields "
-    "raft.report.app_fields raft.report.job_fields raft.report.store_fields raft.report.pages"
+    "raft.node.report.status raft.node.report.node_fields raft.node.report.peer_fields "
+    "raft.node.report.fixed_fields raft.node.report.app_fields raft.node.report.job_fields "
+    "raft.node.report.store_fields raft.node.report.pages"
 )
 KEEP_MS = 3000
 

@@ -9,10 +9,10 @@ should refuse a number below one that it has seen, because that comes from a boa
 
 import asyncio
 
+from raft.app.locks.job import GiveWay as GiveWay
+from raft.app.locks.locking import LockLost as LockLost
+from raft.app.locks.locking import Taking
 from raft.interpreter import SMALL_HEAP
-from raft.locks.job import GiveWay as GiveWay
-from raft.locks.locking import LockLost as LockLost
-from raft.locks.locking import Taking
 from raft.requests import STOPPED
 
 

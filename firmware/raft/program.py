@@ -29,12 +29,17 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Any
 
-    from raft._hints import Driver
-    from raft.locks.job import Job
+    from raft.app.locks.job import Job
+    from raft.node.node import Node as NodeDriver
+    from raft.remote.driver import Driver as ClientDriver
+
+    class Driver(NodeDriver, ClientDriver):  # type: ignore[misc]
+        """`IS_CLIENT` chooses one of the two, and mypy checks both cases."""
+
 elif IS_CLIENT:
     from raft.remote.driver import Driver
 else:
-    from raft.node import Node as Driver
+    from raft.node.node import Node as Driver
 
 TIMEOUT_MS = 5000
 LOOK_MS = 50  # between two looks at what tasks are told: the role, and whether it leads
@@ -46,7 +51,7 @@ WELL_MS = 60000  # a run of that length ends the row
 class Node(Driver):
     """A node, and what a program wants of it.
 
-    config, machine, events: see runtime/wiring.py. The other arguments have defaults:
+    config, machine, events: see node/wiring.py. The other arguments have defaults:
 
     device: for the log; a block device. The default supervisor also takes the path of a folder.
     supervisor: its `run_node(node, serve)` calls `node.open` with a block device, and `node.begin`
@@ -56,10 +61,11 @@ class Node(Driver):
         output off: it must join the lock's job, and watch its time, as board/app/guard.py does.
 
     Under main.py those are the board's partition and the board itself (board/start.py). Otherwise
-    they are api/default_folder.py's folder and api/standalone.py, which refuses outputs.
+    they are standalone/default_folder.py's folder and standalone/standalone.py, which refuses
+    outputs.
 
     settings, nodes: the keys `app` and `nodes` of the configuration (dicts). timeout_ms: how long
-    the cluster is asked at most, each time. runner: of its tasks (api/runner.py), from `begin` on.
+    the cluster is asked at most, each time. runner: of its tasks (app/runner.py), from `begin` on.
     """
 
     # Apps call `from_config()` without arguments, so main.py leaves its board.start.Board here.
@@ -73,7 +79,7 @@ class Node(Driver):
 
     def __init__(self, config, machine=None, events=None, device=None, supervisor=None, guard=None):
         if MAY_ADD_MACHINE and not IS_CLIENT and machine is not None:
-            from raft.guarded import as_default
+            from raft.app.data.guarded import as_default
 
             machine = as_default(self, machine)
         super().__init__(config, machine, events)
@@ -86,8 +92,10 @@ class Node(Driver):
             self.declared: Any = ()  # settings.declared.Declared, once the app has a setting
         if not IS_CLIENT:
             self._started_with = MAX_NUMBER  # the last index of its log at the start, once known
-            self._previews: tuple = ()  # see api/preview.py
-        self._is_loading = False  # whether the app's tasks wait for the copy (api/first_copy.py)
+            self._previews: tuple = ()  # see app/data/preview.py
+        self._is_loading = (
+            False  # whether the app's tasks wait for the copy (app/data/first_copy.py)
+        )
         self.timeout_ms = TIMEOUT_MS
         self._client = self._lock_session = None
         self.takings = []  # of locks, all that aren't over (locks/locking.py)
@@ -97,7 +105,7 @@ class Node(Driver):
         self.runner = None
         self._waiting = []  # (name, function, args, whether it needs the copy): to be started then
         if MAY_USE_CLOCK and self.clock_config.get("start"):
-            from raft.daytime.clock import clock_of
+            from raft.app.daytime.clock import clock_of
 
             clock_of(self)
 
@@ -138,7 +146,7 @@ class Node(Driver):
 
     def dict(self, name):
         """The dict of that name (shared.Dict)."""
-        from raft.shared import Dict
+        from raft.app.data.shared import Dict
 
         self._is_loading |= not self.runner
         return Dict(self, _checked(name) + "/")
@@ -146,8 +154,8 @@ class Node(Driver):
     def setting(self, name, default, *, min=None, max=None, unit=None, options=None):
         """Declare the key `settings/NAME` (manual/settings.md). Raises ValueError."""
         _require_unstarted(self, "setting")
-        from raft.settings.declared import Declared
-        from raft.settings.form import row_of
+        from raft.app.settings.declared import Declared
+        from raft.app.settings.form import row_of
 
         row = row_of(name, default, min, max, unit, options)
         self.declared, self._is_loading = self.declared or Declared(self), True
@@ -158,14 +166,14 @@ class Node(Driver):
     ):
         """Declare a sensor's shared value (manual/settings.md). Raises ValueError."""
         _require_unstarted(self, "reading")
-        from raft.settings.new_reading import declare_reading
+        from raft.app.settings.new_reading import declare_reading
 
         self.readings: list = getattr(self, "readings", [])
         return declare_reading(self, measure, tolerance, name, unit, min, max, max_age_s)
 
     def counter(self, name):
         """The counter of that name (shared.Counter)."""
-        from raft.shared import Counter
+        from raft.app.data.shared import Counter
 
         self._is_loading |= not self.runner
         return Counter(self, _checked(name).encode())
@@ -182,10 +190,10 @@ class Node(Driver):
         The function gets the fencing number, and is cancelled before another board can start it.
         rotate: when it returns, the next board calls it.
         """
-        from raft.locks.job import hold, job_of
+        from raft.app.locks.job import hold, job_of
 
         if not SMALL_HEAP:
-            from raft.locks.locking import Taking
+            from raft.app.locks.locking import Taking
 
             Taking(self, _checked(name).encode(), ttl_s)  # refuses a bad name or ttl_s now
 
@@ -205,26 +213,26 @@ class Node(Driver):
 
         manual/schedules.md describes the arguments. Raises ValueError for a bad one.
         """
-        from raft.schedules.declare import declare
+        from raft.app.schedules.declare import declare
 
         lock = _checked(lock or name)
         return declare(self, _checked(name), lock, at, days, every_s, resume, rotate, late_s, ttl_s)
 
     def job_control(self, name):
         """Reads the runs of that job, and starts, stops and pauses them (manual/schedules.md)."""
-        from raft.schedules.controller import Control
+        from raft.app.job_control.controller import Control
 
         return Control(self, _checked(name).encode())
 
     def utc(self):
         """The cluster's time of day in Unix seconds, or None while this board doesn't know it."""
-        from raft.daytime.clock import clock_of
+        from raft.app.daytime.clock import clock_of
 
         return clock_of(self).utc()
 
     def local_time(self):
         """The same as (year, month, day, hour, minute, second, weekday) in the cluster's zone."""
-        from raft.daytime.clock import clock_of
+        from raft.app.daytime.clock import clock_of
 
         return clock_of(self).in_zone()
 
@@ -234,8 +242,8 @@ class Node(Driver):
         utc: Unix seconds, or (year, month, day, hour, minute, second) in UTC. Raises ValueError
         for a tuple of another length.
         """
-        from raft.daytime.clock import clock_of
-        from raft.daytime.readings import seconds_of
+        from raft.app.daytime.clock import clock_of
+        from raft.app.daytime.readings import seconds_of
 
         return clock_of(self).correct(1000 * seconds_of(utc) + 500, "app")
 
@@ -260,7 +268,7 @@ class Node(Driver):
         """
         if IS_CLIENT:
             raise _only_on_nodes("machine")
-        from raft.custom import Machine
+        from raft.app.data.custom import Machine
 
         return Machine(self, name.encode(), machine)
 
@@ -273,7 +281,7 @@ class Node(Driver):
                 type(self.timeout_ms) in (int, float) and self.timeout_ms > 0
             ):
                 raise ValueError("timeout_ms is a positive number: wait=True waits without a limit")
-            from raft.client import Client
+            from raft.app.data.client import Client
 
             self._client = Client(self, self.timeout_ms)
         return self._client
@@ -284,7 +292,7 @@ class Node(Driver):
             if IS_CLIENT:
                 self._lock_session = self.new_session()
             else:
-                from raft.client import Client
+                from raft.app.data.client import Client
 
                 self._lock_session = Client(self, self.timeout_ms)
         return self._lock_session
@@ -303,7 +311,7 @@ class Node(Driver):
         return self.sessions.machine.query(query)
 
     def _is_behind(self) -> bool:
-        """Whether its flash may have later values than its copy (api/preview.py)."""
+        """Whether its flash may have later values than its copy (app/data/preview.py)."""
         if IS_CLIENT:
             return False
         if APP_CREATES_TASKS and self._open_early and not self.core:
@@ -324,7 +332,7 @@ class Node(Driver):
         self._open_early = open_log
 
     def known_previews(self) -> "Any":
-        """For api/preview.py: its results, by prefix, which hold until the copy's base changes."""
+        """For app/data/preview.py: its results by prefix, valid until the copy's base changes."""
         base = self.compaction.restored, self.store.snapshot.index
         if not self._previews or self._previews[0] != base:
             self._previews = base, {}
@@ -341,7 +349,7 @@ class Node(Driver):
             self._is_amid = False
 
     def _latest_keys(self, prefix: bytes) -> "list[bytes]":
-        from raft.api.preview import latest_keys
+        from raft.app.data.preview import latest_keys
 
         return latest_keys(self, prefix)
 
@@ -363,7 +371,7 @@ class Node(Driver):
             raise _only_on_nodes("members")
         if not SMALL_HEAP:
             _require_started(self)
-        from raft.api.roster import roster
+        from raft.app.roster import roster
 
         return roster(self.core)
 
@@ -373,7 +381,7 @@ class Node(Driver):
             return self.describe()
         if not SMALL_HEAP:
             _require_started(self)
-        from raft.report.status import status
+        from raft.node.report.status import status
 
         return status(self)
 
@@ -382,7 +390,7 @@ class Node(Driver):
 
         It needs no leader. Raises NotCommitted if this board can't tell now.
         """
-        from raft.survey import survey
+        from raft.health.survey import survey
 
         return survey(self)
 
@@ -390,13 +398,13 @@ class Node(Driver):
         """For the page's server: the fields of `status` that it shows. It is no part of the API."""
         if IS_CLIENT:
             return self.describe()
-        from raft.report.status import brief
+        from raft.node.report.status import brief
 
         return brief(self)
 
     def page_catalog(self, boards):
         """For the page's server on a board without an app. It is no part of the API."""
-        from raft.catalog import Catalog
+        from raft.remote.catalog import Catalog
 
         return Catalog(self, boards)
 
@@ -437,7 +445,7 @@ class Node(Driver):
 
     def in_thread(self, function, *args):
         """Await it: the result of `function(*args)`, which may block (worker.py)."""
-        from raft.api.worker import call
+        from raft.app.worker import call
 
         return call(function, args)
 
@@ -456,7 +464,7 @@ class Node(Driver):
         for name, function, args, needs_copy in tasks:
             (self._start_loaded if needs_copy else self.beside)(name, function, *args)
         if self._is_loading:
-            from raft.api.first_copy import start_tasks
+            from raft.app.data.first_copy import start_tasks
 
             runner.start("first_copy", start_tasks, self)
 
@@ -525,16 +533,16 @@ class Node(Driver):
             self._failures = self._failures + 1 if is_in_a_row else 1
             rounds, rest = divmod(self._failures, HAND_OVER_AT)
             if not rest and (rounds in (1, 2, 4, 8, 16) or not rounds % 32):
-                from raft.server.handover import hand_over
+                from raft.node.server.handover import hand_over
 
                 hand_over(self, _name(function))
             raise
 
 
 def _standalone():
-    """The module api/standalone.py. It is imported by a text, so that the linker leaves it out."""
+    """standalone/standalone.py. It is imported by a string, so that the linker leaves it out."""
     try:
-        return __import__("raft.api.standalone", None, None, ("",))
+        return __import__("raft.standalone.standalone", None, None, ("",))
     except ImportError:
         raise RuntimeError("this app needs main.py: reset the board")
 

@@ -6,8 +6,7 @@ kv.py tells the bytes.
 import struct
 from hashlib import sha256
 
-from raft.fsm.machines import EXPIRING
-from raft.kv import (
+from raft.state.kv import (
     ABSENT,
     ADD,
     CAS,
@@ -24,7 +23,8 @@ from raft.kv import (
     UNLOCK,
     VALUE,
 )
-from raft.values.records import BROKEN, NO_NAME
+from raft.state.machines import EXPIRING
+from raft.state.records import BROKEN, NO_NAME
 from raft.wire import messages
 
 MAX_TTL_S = 0xFFFF
@@ -67,7 +67,7 @@ def outage(text: str) -> NotCommitted:
 
 
 def has_ended(node) -> bool:
-    """Whether the program has outlived its node (api/standalone.py).
+    """Whether the program has outlived its node (standalone/standalone.py).
 
     A deployed board restarts instead, so callers leave this check out of a small heap.
     """

@@ -18,7 +18,7 @@ is normal for the cluster's timeouts. Otherwise the jobs' rows are left out. A r
 the reply with a `refused` row.
 
 At /signed, a `board` row ends with the status's `active` and `locks`, each of which may be null
-(raft/report/job_fields.py). A board without an app adds a `peer` row of the same form for each
+(raft/node/report/job_fields.py). A board without an app adds a `peer` row of the same form for each
 node.
 
 The page reads its board every 3 s while it is visible. `raftctl view` sends such rows over a

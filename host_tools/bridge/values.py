@@ -8,7 +8,7 @@ from decimal import Decimal
 
 from host_tools.config.bridge_settings import BINARY_SENSOR, NUMBER, SELECT, SWITCH, TEXT, Entity
 from host_tools.raftlib import kv, setting_entry, setting_rules
-from raft.shared import decoded  # raftlib has put it on the path
+from raft.app.data.shared import decoded  # raftlib has put it on the path
 
 ON, OFF = b"ON", b"OFF"
 UNKNOWN = b"None"

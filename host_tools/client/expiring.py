@@ -1,4 +1,4 @@
-"""Requests about keys that expire (raft/fsm/expiry.py)."""
+"""Requests about keys that expire (raft/state/expiry.py)."""
 
 # mypy: allow-untyped-calls
 

@@ -1,7 +1,7 @@
 """Reads jobs and their runs, and stops and pauses schedules: for the clients, raftctl and bridge.
 
-The commands themselves are the firmware's (raft/schedules/control.py). This adds the refusals that
-need the boards' statuses.
+The commands themselves are the firmware's (raft/app/job_control/control.py). This adds the refusals
+that need the boards' statuses.
 """
 
 # mypy: allow-untyped-calls

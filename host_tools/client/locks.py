@@ -1,4 +1,4 @@
-"""Lists the keys that the store has marked as locks (raft/kv.py)."""
+"""Lists the keys that the store has marked as locks (raft/state/kv.py)."""
 
 # mypy: allow-untyped-calls
 

@@ -1,4 +1,4 @@
-"""Who belongs to a cluster, as its nodes tell it (firmware/raft/report/member_states.py)."""
+"""Who belongs to a cluster, as its nodes tell it (firmware/raft/node/report/member_states.py)."""
 
 # mypy: allow-untyped-calls
 

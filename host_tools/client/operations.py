@@ -226,7 +226,7 @@ def members(asks: Exchange) -> Steps[Membership]:
 
 
 def change(asks: Exchange, *order: int, record: bytes = b"") -> Steps[int]:
-    """Give the leader an order (raft/server/admin.py); the leader that the answer names."""
+    """Give the leader an order (raft/node/server/admin.py); the leader that the answer names."""
     request = Request(messages.ADMIN, bytes(order) + record)
     if (yield request) is None:
         raise asks.failure(request, OPEN_CHANGE)

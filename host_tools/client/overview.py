@@ -46,7 +46,7 @@ def members_of(statuses: AnyStatuses) -> Members:
 
 @dataclass(frozen=True)
 class Usage:
-    """The store, in bytes (firmware/raft/kv.py).
+    """The store, in bytes (firmware/raft/state/kv.py).
 
     used: by all keys and values. outside: the part of that which boards leave in their flash. ram,
     flash: the cluster's room in either.

@@ -1,4 +1,4 @@
-"""The readings that apps declare (firmware/raft/settings/reading.py), as steps (pending.py)."""
+"""The readings that apps declare (firmware/raft/app/settings/reading.py), as steps (pending.py)."""
 
 # mypy: allow-untyped-calls
 
@@ -59,7 +59,7 @@ def read(asks: Exchange, seen: Statuses) -> Steps[list[Reading]]:
         if seen.get(board, NO_STATUS).has_value(rows[board].index(row))
     }
     stored = yield from operations.get_many(asks, keys.values())
-    from raft.settings.reading import sample_in  # See raftlib.py.
+    from raft.app.settings.reading import sample_in  # See raftlib.py.
 
     found = []
     for row in dict.fromkeys(row for board in boards for row in rows[board]):

@@ -93,7 +93,7 @@ def key_of(name: str) -> bytes:
 
 
 def holds(value: bytes | None) -> list[int] | None:
-    """None unless the value is a job's holds (firmware/raft/locks/hold_format.py)."""
+    """None unless the value is a job's holds (firmware/raft/app/locks/hold_format.py)."""
     fields: list[int] | None = padded.fields_in(value, hold_format.NO_HOLDS)
     return fields
 

@@ -1,6 +1,6 @@
 """A session of a client, by which each of its commands takes effect once.
 
-raft/fsm/sessions.py tells how; of each client there may be several, and each has one command
+raft/state/sessions.py tells how; of each client there may be several, and each has one command
 under way at a time.
 """
 

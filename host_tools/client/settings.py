@@ -1,4 +1,4 @@
-"""The settings that apps declare, as the store has them (firmware/raft/settings/rules.py).
+"""The settings that apps declare, as the store has them (firmware/raft/app/settings/rules.py).
 
 These are steps (pending.py), so both clients check their writes in the same way.
 """

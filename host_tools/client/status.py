@@ -1,6 +1,6 @@
 """What one board's status says, in any version's form.
 
-A node's fields come from firmware/raft/report/, a client board's from firmware/raft/remote/, and a
+A node's fields come from raft/node/report/, a client board's from firmware/raft/remote/, and a
 busy node's short status from busy.py. overview.py combines the statuses of a cluster.
 """
 
@@ -16,7 +16,7 @@ Fields = Mapping[str, Any]  # a status as it was sent, and as the public clients
 
 @dataclass(frozen=True)
 class JobReport:
-    """One board's part in a job (firmware/raft/report/job_fields.py)."""
+    """One board's part in a job (firmware/raft/node/report/job_fields.py)."""
 
     state: str  # "waiting", "running", "done", "failed" or "declined"
     retry_s: int  # for which the lock must be free before this board takes it again
@@ -273,7 +273,7 @@ class Status:
 
     @property
     def no_vote_reason(self) -> str:
-        """See firmware/raft/founding/voting.py."""
+        """See firmware/raft/node/founding/voting.py."""
         return str(self.fields.get("no_vote", ""))
 
     @property

@@ -7,7 +7,7 @@
 Keys and values are str (UTF-8) or bytes, of at most 64 and 1,024 bytes; what is longer raises
 ValueError before anything is sent, and another type TypeError. A command takes effect once, however
 many copies of it are sent: each carries the client's session and its number in it
-(firmware/raft/fsm/sessions.py).
+(firmware/raft/state/sessions.py).
 """
 
 # mypy: allow-untyped-calls

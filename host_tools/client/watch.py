@@ -29,7 +29,7 @@ class Change:
 
 
 def split_epoch(result: bytes) -> tuple[bytes, bytes]:
-    """An OK or GONE ends with the epoch of its index (firmware/raft/server/watchers.py)."""
+    """An OK or GONE ends with the epoch of its index (firmware/raft/node/server/watchers.py)."""
     return result[: -watchers.EPOCH_BYTES], result[-watchers.EPOCH_BYTES :]
 
 

@@ -30,7 +30,7 @@ class Wear:
 
 
 def wear(status: Status) -> Wear:
-    """Of what a node says of itself (firmware/raft/report/status.py)."""
+    """Of what a node says of itself (firmware/raft/node/report/status.py)."""
     flash = status.flash
     return Wear(
         sectors=flash.sectors,

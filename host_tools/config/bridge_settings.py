@@ -57,8 +57,8 @@ class Mqtt:
 class Entity:
     """A key of the store as Home Assistant shows it. A text's `max` is its length.
 
-    row: the declaration that it was made from (raft/settings/rules.py), if any. job, action, for_s:
-    what a button does; a pause of 0 s has no end.
+    row: the declaration that it was made from (raft/app/settings/rules.py), if any. job, action,
+    for_s: what a button does; a pause of 0 s has no end.
     """
 
     key: str

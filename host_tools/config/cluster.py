@@ -119,7 +119,7 @@ def is_address(host: str) -> bool:
 
 
 def flash_kb_needed(state_kb: int) -> int:
-    """The smallest flash log (KB) for a state machine of that size (raft/runtime/wiring.py)."""
+    """The smallest flash log (KB) for a state machine of that size (raft/node/wiring.py)."""
     machine = sessions.Sessions(Machines(kv.KeyValue(state_kb * 1024)))
     return int(sectors_needed(machine.max_bytes)) * BLOCK_KB
 

@@ -1,4 +1,4 @@
-"""Turns a time zone's name into the rule that firmware/raft/daytime/timetable.py evaluates."""
+"""Turns a time zone's name into the rule that firmware/raft/app/daytime/timetable.py evaluates."""
 
 import math
 import time

@@ -15,7 +15,7 @@ from host_tools.device.repl import CTRL_C, CTRL_D, PROMPT, STOP_S
 # What the boot loaders say where there is nothing to start
 NOTHING_TO_START = re.compile(rb"invalid header: 0x|invalid magic|waiting for download|No bootable")
 IDLE_S = 0.2  # for a waiting REPL to answer Enter
-ATTEMPTS = 2  # together longer than a node takes to give its locks back (api/release.py)
+ATTEMPTS = 2  # together longer than a node takes to give its locks back (app/locks/release.py)
 
 
 def stop(line: serial.Serial) -> bool:

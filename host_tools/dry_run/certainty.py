@@ -42,8 +42,8 @@ WRAPPERS = [
     PACKAGE / f"{one}.py" for one in ("dry_run/recorder", "dry_run/loads", "testing/takeovers")
 ]
 # These raise for what any board has stored, and not for their arguments.
-JOB_CONTROL = FIRMWARE / "raft/schedules/controller.py"
-SETTING = FIRMWARE / "raft/settings/setting.py"
+JOB_CONTROL = FIRMWARE / "raft/app/job_control/controller.py"
+SETTING = FIRMWARE / "raft/app/settings/setting.py"
 MAX_ITEMS = 1000  # of an operand, at any depth
 
 

@@ -78,7 +78,7 @@ class Loads:
 
     def watch_run(self, run: Any) -> None:
         """The firmware takes each step in no time. Its length passes on the app's clock."""
-        firmware, sleep = self._boot.importer.module("raft.schedules.run"), run.sleep
+        firmware, sleep = self._boot.importer.module("raft.app.schedules.run"), run.sleep
         self._runs[asyncio.current_task()] = run
         rounds = Counter[object]()
 

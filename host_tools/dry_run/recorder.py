@@ -53,7 +53,7 @@ class Recorder:
         self._tried: set[str] = set()
         self._computed: set[str] = set()  # the schedules whose times come from the app's functions
         boot.board.on_import["raft.program"] = self._watch_node
-        boot.board.on_import["raft.report.events"] = self._watch_events
+        boot.board.on_import["raft.node.events"] = self._watch_events
 
     def recording(self) -> Recording:
         tried = frozenset(() if self._findings.has_stopped else self._tried)

@@ -63,7 +63,7 @@ class Surroundings:
         importer.builtins |= {
             "__import__": self._import_as_on_board, "open": self._open_on_board, "input": _input,
         }  # fmt: skip
-        board.on_import["raft.settings.reading"] = self._imitate_readings
+        board.on_import["raft.app.settings.reading"] = self._imitate_readings
         board.on_import["board.app.proof"] = self._imitate_proofs
 
     def rely_on(self, reliance: Reliance) -> None:

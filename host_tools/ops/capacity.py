@@ -1,6 +1,6 @@
 """Whether a node has room for the cluster's keys and values, before it is added or deployed to.
 
-The nodes keep to the smallest member's room by themselves (firmware/raft/capacity/table.py).
+The nodes keep to the smallest member's room by themselves (firmware/raft/node/capacity/table.py).
 """
 
 # mypy: allow-untyped-calls

@@ -1,6 +1,6 @@
 """The values that an import gives to locks, so that their fencing numbers never go back.
 
-A lock's value (raft/values/counters.py) is "NUMBER OWNER UNTIL" while it is held, else "NUMBER".
+A lock's value (raft/state/counters.py) is "NUMBER OWNER UNTIL" while it is held, else "NUMBER".
 A counter, a setting or a date can look the same, so the shape alone never makes a key a lock.
 """
 
@@ -13,8 +13,8 @@ GAP = 1_000_000  # more than a lock is expected to have issued since the export
 MAX_NUMBER = 999_000_000  # a lock's number has 9 digits, and must be able to go on
 IMPORT_OWNER = b"raftctl-import"  # takes no lock, so its UNLOCK marks one and disturbs no holder
 
-# raft/locks/locking.py: the node's id and 30 random bits. Earlier versions don't pad those to ten
-# digits, and have at least six in 9,999 of 10,000 cases.
+# raft/app/locks/locking.py: the node's id and 30 random bits. Earlier versions don't pad those to
+# ten digits, and have at least six in 9,999 of 10,000 cases.
 _APP_OWNER = re.compile(rb"([1-9]\d{0,2})-([1-9]\d{5,9}|0\d{9})")
 # locked_command.py: "HOST-", cut to 20 bytes, and 12 hex digits. Not a hash of 32 hex digits.
 _COMMAND_OWNER = re.compile(rb"(?:\S{0,19}-|(?![0-9a-f]{20})\S{20})[0-9a-f]{12}")

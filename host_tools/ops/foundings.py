@@ -7,7 +7,7 @@ from host_tools.client.overview import foreign_of, leader_of, members_of
 from host_tools.client.status import Statuses
 from host_tools.ops.problems import LOG_MANUAL, Trouble, problem
 
-# By the reason why an empty node has no vote (raft/founding/voting.py)
+# By the reason why an empty node has no vote (raft/node/founding/voting.py)
 UNTIL = {
     "late": "it has heard from a majority",
     "cluster_exists": "it reaches the cluster, or all listed voters say that they are empty",

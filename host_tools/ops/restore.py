@@ -18,9 +18,9 @@ from host_tools.raftlib import expiry, kv
 
 MAX_NAMED = 8  # keys in one message
 CAS_ATTEMPTS = 50
-# A store may be over its capacity (raft/kv.py), and so may the import of an export: by the slack
-# that every node holds, short of the part in which locks have to wait. Large heaps also hold the
-# digits that numbers have gained, and a little for other growth.
+# A store may be over its capacity (raft/state/kv.py), and so may the import of an export: by the
+# slack that every node holds, short of the part in which locks have to wait. Large heaps also hold
+# the digits that numbers have gained, and a little for other growth.
 SLACK_BYTES = kv.SLACK_BYTES - 2 * kv.LOCKS_BYTES
 BESIDE_DIGITS_BYTES = 2 * kv.SETTINGS_BYTES
 NUMBER = re.compile(rb"-?\d{1,19}")

@@ -1,4 +1,4 @@
-"""Reads and sets the boards' time of day (firmware/raft/daytime/clock.py)."""
+"""Reads and sets the boards' time of day (firmware/raft/app/daytime/clock.py)."""
 
 import time
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""The timing of schedules in a backup: each one's record and memory (raft/schedules/ledger.py).
+"""The timing of schedules in a backup: each one's record and memory (raft/app/schedules/ledger.py).
 
 The old cluster may have gone on after the backup. So a board may rely on an imported record only if
 its next run isn't due yet. Any other gets a foreign epoch, as after `raftctl recover`: what is due

@@ -1,4 +1,4 @@
-"""Whether a cluster is healthy, by the rules that boards use too (firmware/raft/verdict.py)."""
+"""Whether a cluster is healthy, by the rules that boards use too (raft/health/verdict.py)."""
 
 # mypy: allow-untyped-calls
 

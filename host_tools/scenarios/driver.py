@@ -1,4 +1,4 @@
-"""Carries out a core's Readys, in the order that `raft.node.Node` does."""
+"""Carries out a core's Readys, in the order that `raft.node.node.Node` does."""
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

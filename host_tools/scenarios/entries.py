@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
     Entry = tuple[int, int, bytes]  # term, kind, data
 
-HEADER_BYTES = 12  # of a command: its time, session and number (raft/fsm/sessions.py)
+HEADER_BYTES = 12  # of a command: its time, session and number (raft/state/sessions.py)
 MAX_TEXT = 40
 
 

@@ -7,7 +7,7 @@ clocks stand still meanwhile.
 from host_tools.scenarios.entries import text_of
 from host_tools.virtual.trace_records import SHOWN, runs_of, state_of
 from raft.consensus.rpc import COMMAND
-from raft.report.reporter import Reporter
+from raft.node.report.reporter import Reporter
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

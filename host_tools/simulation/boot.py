@@ -287,6 +287,13 @@ class Boot:
         names = [file.stem for file in folder.glob("*.py")]
         modules.add_own(names, variables_of, importer.module, self.board.circuit)
 
+    def _hook_for(self, name: str) -> Callable[[Boot, Any], None] | None:
+        for hooked, hook in self.board.on_import.items():
+            is_namesake = hooked.rpartition(".")[2] == name.rpartition(".")[2]
+            if is_namesake and self.importer.in_this_version(hooked) == name:
+                return hook
+        return None
+
     def _on_load(self, module: ModuleType) -> None:
         if module.__name__ == "raft.loader":  # It searches its tables for each module at each load.
             vars(module)["_is_listed"] = cache(module._is_listed)
@@ -297,8 +304,8 @@ class Boot:
             self.importer.modules.pop("board.record", None)
         elif module.__name__ == "board.start":
             module.Board.serve = self._noting_node(module.Board.serve)
-        elif module.__name__ in self.board.on_import:
-            self.board.on_import[module.__name__](self, module)
+        elif hook := self._hook_for(module.__name__):
+            hook(self, module)
         elif "flash" in self.board.habits and self.loop.is_running_code and self.node:
             self.block(IMPORT_MS)
 

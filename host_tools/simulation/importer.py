@@ -70,15 +70,25 @@ class Importer:
         if level:
             package = (globals or {}).get("__package__")
             name = importlib.util.resolve_name("." * level + name, package)
-        module = self.module(name)
+        module = self._module(name)
         if not fromlist:
-            return self.module(name.partition(".")[0])
+            return self._module(name.partition(".")[0])
         for inner in fromlist:
             if inner not in vars(module) and self._find(f"{name}.{inner}", module):
-                self.module(f"{name}.{inner}")
+                self._module(f"{name}.{inner}")
         return module
 
     def module(self, name: str) -> Any:
+        """For the host, which names the firmware's modules as its own version has them."""
+        return self._module(self.in_this_version(name))
+
+    def in_this_version(self, name: str) -> str:
+        """A board may run another version, which has the same file of raft/ in another folder."""
+        if not name.startswith("raft."):
+            return name
+        return _names_by_file(self._module("raft").__path__).get(name.rpartition(".")[2], name)
+
+    def _module(self, name: str) -> Any:
         if name not in self.modules:
             self._load(name)
         return self.modules[name]
@@ -102,7 +112,7 @@ class Importer:
 
     def _load(self, name: str) -> None:
         package, _, own = name.rpartition(".")
-        parent = self.module(package) if package else None
+        parent = self._module(package) if package else None
         if name in self.modules:  # the package has imported it
             return
         if name in self._stand_ins:
@@ -112,7 +122,7 @@ class Importer:
             if parent:
                 setattr(parent, own, module)
         elif name[0] == "u" and not package and _is_aliased(name[1:], self._stand_ins):
-            self.modules[name] = self.module(name[1:])
+            self.modules[name] = self._module(name[1:])
         elif name.partition(".")[0] in (*FIRMWARE_PACKAGES, "apps"):
             raise ModuleNotFoundError(f"no module named {name!r}", name=name)
         elif name in MISSING_MODULES:
@@ -187,6 +197,12 @@ def _in_folder(folder: Path, name: str) -> Path | None:
 
 
 _in_firmware = cache(_in_folder)
+
+
+@cache
+def _names_by_file(package: Path) -> dict[str, str]:
+    files = [file.relative_to(package.parent) for file in package.rglob("*.py")]
+    return {file.stem: ".".join(file.with_suffix("").parts) for file in files}
 
 
 @cache

@@ -1,4 +1,4 @@
-"""The date of a simulated project, and its boards' time of day (firmware/raft/daytime/clock.py)."""
+"""The date of a simulated project, and its boards' time of day (raft/app/daytime/clock.py)."""
 
 import math
 from datetime import UTC, datetime, tzinfo
@@ -9,7 +9,7 @@ from host_tools.config.model import Cluster
 from host_tools.simulation import Simulation
 from host_tools.simulation.boot import Boot
 
-MODULE = "raft.daytime.clock"
+MODULE = "raft.app.daytime.clock"
 DEFAULT_DATE = "2026-01-01"
 FIRST_YEAR, LAST_YEAR = 2025, 2099  # that boards accept
 SOURCE = "raftctl"

@@ -1,4 +1,4 @@
-"""Follows the runs of the apps' schedules (firmware/raft/schedules/schedule.py)."""
+"""Follows the runs of the apps' schedules (firmware/raft/app/schedules/schedule.py)."""
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
@@ -15,7 +15,7 @@ RUNNING, DONE, CUT, FAILED, MISSED = "running", "done", "cut", "failed", "missed
 SKIPPED, STOPPED = "skipped", "stopped"
 RESULTS = DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED
 POLL_MS = 1000
-MODULES = "locks.locking", "locks.job", "schedules.run"
+MODULES = "raft.app.locks.locking", "raft.app.locks.job", "raft.app.schedules.run"
 MAX_MISSED = 10_000  # that are listed at a time
 
 Function = Callable[..., Awaitable[object]]
@@ -156,7 +156,7 @@ class Runs:
         schedule.add(boot, instance)
         if instance.shared:
             self.shared_locks.add(instance.shared.job.key.decode())
-        lock, jobs, run = (boot.importer.module(f"raft.{name}") for name in MODULES)
+        lock, jobs, run = map(boot.importer.module, MODULES)
 
         @wraps(function)
         async def watched(argument: Any) -> None:

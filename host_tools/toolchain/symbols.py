@@ -59,7 +59,7 @@ class Symbols:
         value = item.facts.get(name)
         if item.kind != "event" or not isinstance(value, str):
             return item
-        told = self.text(value).replace(" ", "_")  # as firmware/raft/report/events.py has it
+        told = self.text(value).replace(" ", "_")  # as firmware/raft/node/events.py has it
         old, new = f" {name}={value}", f" {name}={told}"
         return replace(
             item,

@@ -6,7 +6,7 @@ from host_tools.virtual import access_point, loopback, printing, process, system
 from host_tools.virtual.config import path
 from host_tools.virtual.flash import Flash
 from raft.interpreter import SMALL_HEAP, sleep_ms
-from raft.node import Node
+from raft.node.node import Node
 from raft.refusals import StoreError
 from raft.storage.last_write import CHECK_MS, LastWrite, write_again
 from raft.storage.note_file import NoteFile

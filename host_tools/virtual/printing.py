@@ -1,4 +1,4 @@
-"""All that a node's process prints goes through raft/api/output.py, so no reader can stall it."""
+"""A node's process prints through raft/standalone/output.py, so no reader can stall it."""
 
 import builtins
 import io
@@ -6,13 +6,13 @@ import sys
 
 from host_tools.virtual import system
 from raft import interpreter
-from raft.api.output import LAST_WAIT_MS, Output, traceback_of
+from raft.standalone.output import LAST_WAIT_MS, Output, traceback_of
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import TextIO
 
-    from raft.report.events import Events
+    from raft.node.events import Events
 
 FAILED = 1  # exit status
 

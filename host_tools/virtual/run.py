@@ -62,10 +62,10 @@ def main():
 
         install(settings)
     system.stop_on_signals()
-    import raft.node
+    import raft.node.node
     from host_tools.virtual.node import DeskNode
 
-    raft.node.Node = tracing.kind(DeskNode)  # type: ignore[misc] # for main.py and programs
+    raft.node.node.Node = tracing.kind(DeskNode)  # type: ignore[misc] # for main.py and programs
     find_apps(desk.get("apps"))
     remember_errors()
     safe_modes = record_safe_modes()
@@ -104,7 +104,7 @@ def remember_errors() -> None:
 
 def record_safe_modes() -> list:
     """The list gets the reason if the firmware enters safe mode."""
-    from raft.report.events import Events
+    from raft.node.events import Events
 
     reasons, emit = [], Events.__call__
 

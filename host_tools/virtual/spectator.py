@@ -2,8 +2,8 @@
 
 import asyncio
 
-from raft.locks.job import GiveWay, job_of
-from raft.locks.locking import Taking
+from raft.app.locks.job import GiveWay, job_of
+from raft.app.locks.locking import Taking
 
 REASON = "this computer has no real pins"
 

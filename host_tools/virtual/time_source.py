@@ -1,4 +1,4 @@
-"""Shares this computer's clock through the key `_clock` (firmware/raft/daytime/clock.py).
+"""Shares this computer's clock through the key `_clock` (firmware/raft/app/daytime/clock.py).
 
 This runs in a local node, under either interpreter. It publishes a time only when a board asks. To
 refresh an old one it blanks the value: boards that still keep the time then ask again. A deleted
@@ -10,9 +10,9 @@ import sys
 import time
 
 from raft import requests
-from raft.client import Client
-from raft.daytime import clock
-from raft.daytime.clock import ASKED, CONFIRMED, KEY, OFFERED
+from raft.app.data.client import Client
+from raft.app.daytime import clock
+from raft.app.daytime.clock import ASKED, CONFIRMED, KEY, OFFERED
 
 SOURCE = "computer"
 BLANK = clock.packed(CONFIRMED, 0, 0, "")

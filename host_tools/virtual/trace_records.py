@@ -16,11 +16,11 @@ A record is a list: a letter, when (ms), and then
 from struct import unpack_from
 
 from raft.consensus.state import LEADER
-from raft.fsm.machines import EXPIRING
-from raft.fsm.sessions import BY_LEADER, NO_EFFECT, STAMP_BYTES
-from raft.fsm.sessions import HEADER_BYTES as SESSION_BYTES
-from raft.kv import ADD, CAS, DELETE, LOCK, PUT, UNLOCK
 from raft.members import Members
+from raft.state.kv import ADD, CAS, DELETE, LOCK, PUT, UNLOCK
+from raft.state.machines import EXPIRING
+from raft.state.sessions import BY_LEADER, NO_EFFECT, STAMP_BYTES
+from raft.state.sessions import HEADER_BYTES as SESSION_BYTES
 from raft.storage.ring import Compacted
 from raft.wire.messages import COMMAND, CONFIG, EMPTY_BYTES, HEADER_BYTES, HIDDEN
 
@@ -51,13 +51,13 @@ def text_of(entry):
     part = data[_PAYLOAD:]
     if not session:
         return "a client begins", 0
-    if not part:  # firmware/raft/capacity/table.py
+    if not part:  # firmware/raft/node/capacity/table.py
         return "the capacity of node %d" % data[8], 0
     if part == NO_EFFECT:
         is_own = data[STAMP_BYTES:_PAYLOAD] == BY_LEADER
         return "the time, for locks" if is_own else "a client withdraws a write", 0
     life = []
-    if part.startswith(EXPIRING):  # firmware/raft/fsm/expiry.py
+    if part.startswith(EXPIRING):  # firmware/raft/state/expiry.py
         seconds = unpack_from("<I", part, len(EXPIRING))[0]
         part, life = b"\0" + part[len(EXPIRING) + 4 :], ["for %d s" % seconds]
         if not seconds:

@@ -42,10 +42,10 @@ def unseal() -> None:
 
 def count() -> None:
     """Let STATUS tell `bytes`, sent to other nodes, and `cpu_s`."""
-    import raft.report.status
+    import raft.node.report.status
     from raft.wire.udp import Endpoint
 
-    send, parts = Endpoint.send, raft.report.status._node
+    send, parts = Endpoint.send, raft.node.report.status._node
 
     def counted_send(self, data, address):  # type: ignore[no-untyped-def]
         self.bytes += len(data)
@@ -56,7 +56,7 @@ def count() -> None:
 
     Endpoint.bytes = 0  # type: ignore[attr-defined]
     Endpoint.send = counted_send  # type: ignore[method-assign]
-    raft.report.status._node = counted_parts
+    raft.node.report.status._node = counted_parts
 
 
 if __name__ == "__main__":

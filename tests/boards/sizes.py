@@ -57,22 +57,26 @@ class Part(NamedTuple):
 
 PARTS = {
     "task": Part("a task", "", ""),
-    "client": Part("any write or query", "", "raft/(client|requests)", False),
-    "dict": Part("a shared dict", "client", "raft/shared"),
-    "on_change": Part("a watch of a dict", "client dict", "api/feed|changes|raft/watch", False),
-    "counter": Part("a counter", "client", "values/counters"),
+    "client": Part("any write or query", "", "data/client|raft/requests", False),
+    "dict": Part("a shared dict", "client", "data/shared"),
+    "on_change": Part("a watch of a dict", "client dict", "data/feed|changes|data/watch", False),
+    "counter": Part("a counter", "client", "state/counters"),
     "setting": Part("a setting", "client", "settings/(?!reading)"),
     "reading": Part("a reading", "client", "settings/reading"),
-    "lock": Part("a lock", "client", "raft/lock.py|locks/locking|values/counters"),
-    "exclusive": Part("an exclusive job", "client", "locks/|values/counters"),
-    "schedule": Part("a schedule", "client", "locks/|values/counters|schedules/(?!controller)"),
+    "lock": Part("a lock", "client", "raft/lock.py|locks/locking|state/counters"),
+    "exclusive": Part("an exclusive job", "client", "locks/(?!release)|state/counters"),
+    "schedule": Part(
+        "a schedule",
+        "client",
+        "locks/(?!release)|state/counters|schedules/|job_control/(?!controller)",
+    ),
     "output": Part("an output", "client exclusive", "app/(guard|outputs|limited)"),
     "proof": Part("an output's `proof`", "client exclusive" + " output" * MANY, "app/proof"),
     "clock": Part("the time of day", "client", "daytime/", False),
-    "job_control": Part("`job_control`", "client schedule", "schedules/controller", False),
-    "machine": Part("a state machine", "client", "raft/(custom|guarded)", False),
-    "members": Part("`members`", "", "api/roster", False),
-    "health": Part("`health`", "client", "raft/survey", False),
+    "job_control": Part("`job_control`", "client schedule", "job_control/controller", False),
+    "machine": Part("a state machine", "client", "data/(custom|guarded)", False),
+    "members": Part("`members`", "", "app/roster", False),
+    "health": Part("`health`", "client", "health/survey", False),
 }
 STORED = "setting", "reading", "exclusive", "schedule"
 

@@ -1,9 +1,9 @@
 """One node of a simulated cluster and its hardware: flash, clock, power, sockets; portable."""
 
-from raft.founding.claims import FRESH, LATE, claim_in, record_of
-from raft.node import Node
-from raft.runtime import wiring
-from raft.server.reaper import reap
+from raft.node import wiring
+from raft.node.founding.claims import FRESH, LATE, claim_in, record_of
+from raft.node.node import Node
+from raft.node.server.reaper import reap
 from raft.storage.ring import StoreError
 from raft.wire.handshake import Greeter
 from raft.wire.messages import APPEND_REPLY, Message

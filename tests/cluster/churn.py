@@ -15,8 +15,8 @@ removal is committed, or give it back its place sooner than any of its datagrams
 from raft.consensus.raft import Raft
 from raft.consensus.state import LEADER
 from raft.members import LEARNER, ROLES, STANDBY, Members, founders, record
+from raft.node.server import admin
 from raft.refusals import Refused
-from raft.server import admin
 from raft.storage.compaction import Compaction
 from tests.cluster.board import US, Board
 from tests.cluster.chance import Chance

@@ -8,7 +8,7 @@ behaves, and what the sessions are for.
 import struct
 
 from raft import requests
-from raft.fsm import sessions
+from raft.state import sessions
 from raft.wire import messages
 from tests.support.sealing import caller
 

@@ -9,9 +9,10 @@ deadlines: no key ends early by the fastest clock, no other key ends, and in the
 
 import struct
 
-from raft import kv, requests
-from raft.fsm.machines import EXPIRING
-from raft.fsm.sessions import BY_LEADER, HEADER_BYTES, STAMP_BYTES
+from raft import requests
+from raft.state import kv
+from raft.state.machines import EXPIRING
+from raft.state.sessions import BY_LEADER, HEADER_BYTES, STAMP_BYTES
 from tests.cluster.board import US
 from tests.cluster.clients import Client
 from tests.cluster.invariants import FASTEST, Violation, Watch, command_of

@@ -8,8 +8,9 @@ This file checks the cluster as a whole; `life.py` checks each node.
 """
 
 from raft.consensus.state import LEADER
-from raft.fsm.machines import Machines
-from raft.fsm.sessions import (
+from raft.members import DEAD, ROLES, STANDBY, Members
+from raft.state.machines import Machines
+from raft.state.sessions import (
     BY_LEADER,
     EXPIRED,
     HEADER_BYTES,
@@ -18,7 +19,6 @@ from raft.fsm.sessions import (
     Sessions,
     is_distinct,
 )
-from raft.members import DEAD, ROLES, STANDBY, Members
 from raft.wire.messages import (
     COMMAND,
     CONFIG,

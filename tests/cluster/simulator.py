@@ -4,12 +4,12 @@
     python -m tests.cluster.simulator --seeds 1000-2000
     python -m tests.cluster.simulator --churn --seeds 1-100
 
-What runs is the shipped driver (`raft.node.Node`) with its core, log, store, codec, sessions and
-service; simulated are only time, sockets, flash and clients. In the safety phase datagrams are
-lost, doubled, garbled, delayed and reordered, links and nodes cut off, nodes stalled and robbed
-of their power in the middle of a program, and `invariants.py` looks at every step. Then all
-faults end, and within HEAL_MS the cluster must be whole again, and every request answered.
-With --churn its members change meanwhile: see `churn.py`. For --expiry, see `expiring.py`.
+What runs is the shipped driver (`raft.node.node.Node`) with its core, log, store, codec, sessions
+and service; simulated are only time, sockets, flash and clients. In the safety phase datagrams are
+lost, doubled, garbled, delayed and reordered, links and nodes cut off, nodes stalled and robbed of
+their power in the middle of a program, and `invariants.py` looks at every step. Then all faults
+end, and within HEAL_MS the cluster must be whole again, and every request answered. With --churn
+its members change meanwhile: see `churn.py`. For --expiry, see `expiring.py`.
 """
 
 from binascii import crc32

@@ -1,6 +1,6 @@
 """Parts of a node that report their changes to its checks (`life.py`); portable."""
 
-from raft.kv import KeyValue
+from raft.state.kv import KeyValue
 from raft.storage.compaction import Compaction
 from raft.storage.log import Log
 from raft.storage.ring import Snapshot

@@ -7,10 +7,10 @@ from host_tools.folders import FIRMWARE
 # The modules that may assign to a node from outside, and what they assign. It may only shrink.
 WRITERS = {
     "board/stages.py": {"endpoint", "events", "idle", "is_offline", "on_sleep", "on_update"},
-    "raft/api/standalone.py": {"do", "events", "has_ended", "is_served", "log_device"},
+    "raft/standalone/standalone.py": {"do", "events", "has_ended", "is_served", "log_device"},
     "board/logs.py": {"evict"},
-    "raft/daytime/clock.py": {"time_of_day"},
-    "raft/locks/job.py": {"known_jobs"},
+    "raft/app/daytime/clock.py": {"time_of_day"},
+    "raft/app/locks/job.py": {"known_jobs"},
 }
 
 
@@ -32,5 +32,5 @@ def test_only_the_listed_modules_assign_to_a_node():
 
 
 def test_only_their_own_packages_assign_to_the_owners():
-    for owner, package in ("capacities", "raft/capacity/"), ("service", "raft/server/"):
+    for owner, package in ("capacities", "raft/node/capacity/"), ("service", "raft/node/server/"):
         assert [file for file in assignments_to(owner) if not file.startswith(package)] == []

@@ -4,7 +4,7 @@ import pytest
 
 from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON
-from raft.server.service import MAX_REQUEST
+from raft.node.server.service import MAX_REQUEST
 from tests.support.clusters import INTERPRETERS, free_cluster
 from tests.support.life import QUICK, Life, environment_of
 

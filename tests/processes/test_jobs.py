@@ -17,8 +17,8 @@ from host_tools.config.cluster import on_free_ports
 from host_tools.local import launcher
 from host_tools.local.supervisor import Processes
 from host_tools.ops.salvage import replay
-from raft.daytime import clock
-from raft.schedules import ledger
+from raft.app.daytime import clock
+from raft.app.schedules import ledger
 from tests.support import waiting
 from tests.support.backups import raftctl, values_in
 from tests.support.clusters import INTERPRETERS, free_cluster

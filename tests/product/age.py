@@ -7,7 +7,7 @@ from host_tools.ops.restore import exported
 from host_tools.raftlib import Machines, Store, kv, limits, messages, requests, sessions
 from host_tools.simulation.flash import Partition
 from raft.config import checked
-from raft.values.blobs import SEQUENCE_MASK
+from raft.state.blobs import SEQUENCE_MASK
 
 LAST_INDEX = 2**30 - 2**20  # of a command, by manual/limits.md
 KEPT = b"old"  # a long value that no client writes, and that each snapshot has to move

@@ -2,7 +2,7 @@
 
 from host_tools.raftlib import kv, messages
 from raft.limits import MAX_WAITING
-from raft.values.blobs import size_of
+from raft.state.blobs import size_of
 from tests.product.model import BY_LEADER
 from tests.product.replicas import runner_of
 

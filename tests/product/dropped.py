@@ -56,7 +56,7 @@ def is_caught(path, node, constant):
 
 
 def main(seed, count=30):
-    paths = [path for name in PACKAGES for path in sorted(FIRMWARE.glob(f"raft/{name}/*.py"))]
+    paths = [path for name in PACKAGES for path in sorted(FIRMWARE.glob(f"raft/app/{name}/*.py"))]
     found = [one for path in paths for one in conditions(path) if ast.unparse(one[1]) not in FLAGS]
     assert all(passes(*stage) for stage in STAGES), "the tests fail with no condition dropped"
     caught = 0

@@ -3,7 +3,7 @@
 import json
 
 from host_tools.client import ClusterError
-from raft.kv import SLACK_BYTES
+from raft.state.kv import SLACK_BYTES
 from tests.product import age, calls, events, liveness
 from tests.product.observers import relay_overlap, relay_periods
 from tests.product.plan import SLEEPER

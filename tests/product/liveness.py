@@ -6,8 +6,8 @@ Healing all boards hides a cluster that needs all of them, as TigerBeetle's live
 from contextlib import suppress
 
 from host_tools.client import ClusterError
-from raft.fsm.sessions import RETRIES_S
 from raft.limits import SMALL_SESSIONS
+from raft.state.sessions import RETRIES_S
 from tests.product.age import CHURNED
 from tests.product.plan import SLEEPER
 from tests.product.replicas import model_of

@@ -42,37 +42,37 @@ def marked(client, prefix):
 
 MUTANTS = {
     "chunks-of-an-app-not-copied": Mutant(
-        "the app's machine", (("raft.guarded", "chunk = _reply(chunk)", "pass"),)
+        "the app's machine", (("raft.app.data.guarded", "chunk = _reply(chunk)", "pass"),)
     ),
     "foundings-unchecked": Mutant(
         "another founding",
-        (("raft.founding.meeting", "    return is_same", "    return True"),),
+        (("raft.node.founding.meeting", "    return is_same", "    return True"),),
         needs="old_log",
     ),
     "empty-founder-votes": Mutant(
         "",
         (
-            ("raft.founding.adoption", "theirs.stage == LEADING", "theirs.stage >= WRITTEN"),
-            ("raft.founding.adoption", "withhold_vote(True)", "withhold_vote(False)"),
+            ("raft.node.founding.adoption", "theirs.stage == LEADING", "theirs.stage >= WRITTEN"),
+            ("raft.node.founding.adoption", "withhold_vote(True)", "withhold_vote(False)"),
         ),
         needs="empty_log",
     ),
     "sessions-without-epoch": Mutant(
         "acknowledged, and lost",
         (
-            ("raft.server.service", "result[i] ^= epoch[i]", "pass"),
-            ("raft.server.service", "elif head[:4] == epoch:", "elif False:"),
+            ("raft.node.server.service", "result[i] ^= epoch[i]", "pass"),
+            ("raft.node.server.service", "elif head[:4] == epoch:", "elif False:"),
         ),
         needs="restore",
     ),
     "watches-without-epoch": Mutant(
         " Gone",
-        (("raft.server.watchers", "if is_ahead or any(poll.epoch) and", "if False and"),),
+        (("raft.node.server.watchers", "if is_ahead or any(poll.epoch) and", "if False and"),),
         needs="restore",
     ),
     "announces-on-trial": Mutant(
         "announces on trial",
-        (("raft.capacity.review", 'if "trial" not in node.about:', "if True:"),),
+        (("raft.node.capacity.review", 'if "trial" not in node.about:', "if True:"),),
         needs="update",
     ),
     "overfull-node-preferred": Mutant(
@@ -98,7 +98,7 @@ MUTANTS = {
         "no board takes over",
         (
             (
-                "raft.kv",
+                "raft.state.kv",
                 "if kind > CAS and old and size_of(old) >= end:",
                 "if old and (kind == ADD or kind > CAS and bytes(payload[end + 1 : -2]) in old):",
             ),
@@ -107,7 +107,7 @@ MUTANTS = {
     ),
     "time-is-not-logged": Mutant(
         "is taken again after a restart",
-        (("raft.runtime.housekeeping", "self._log_time()", "pass"),),
+        (("raft.node.housekeeping", "self._log_time()", "pass"),),
     ),
     "cache-skips-expiring-writes": Mutant(
         "lacks the board's own write",
@@ -130,12 +130,12 @@ MUTANTS = {
     ),
     "stuck-leader-stays": Mutant(
         "beside a sick minority",
-        (("raft.server.stuck", "if leading.leadership_transfer.target or", "if True or"),),
+        (("raft.node.server.stuck", "if leading.leadership_transfer.target or", "if True or"),),
         needs="has_a_full_log",
     ),
     "lagging-node-submits": Mutant(
         "lags, and takes locks",
-        (("raft.client", "is_ready = node.applied >= goal and not node.stuck", "pass"),),
+        (("raft.app.data.client", "is_ready = node.applied >= goal and not node.stuck", "pass"),),
         needs="has_a_full_log",
     ),
     "no-last-index": Mutant("the last index", (("raft.limits", "0x3FF00000", "1 << 31"),)),
@@ -153,10 +153,10 @@ MUTANTS = {
         "damaged", (("raft.storage.write_out", "None if self._blob else blob", "None"),)
     ),
     "cas-never-matches-long": Mutant(
-        "", (("raft.kv", "return self.blobs.see(record)", "return record"),), needs="cas"
+        "", (("raft.state.kv", "return self.blobs.see(record)", "return record"),), needs="cas"
     ),
     "late-renewals": Mutant(
-        "without any fault", (("raft.locks.locking", "RENEWALS = 4", "RENEWALS = 1"),)
+        "without any fault", (("raft.app.locks.locking", "RENEWALS = 4", "RENEWALS = 1"),)
     ),
     # Written by a model that had not seen the simulation
     "vote-without-entries-is-not-written": Mutant(
@@ -186,7 +186,7 @@ MUTANTS = {
         "",
         (
             (
-                "raft.kv",
+                "raft.state.kv",
                 "for at in range(len(self._buckets)):",
                 "for at in range(len(self._buckets) - 1):",
             ),
@@ -194,13 +194,19 @@ MUTANTS = {
     ),
     "snapshot-with-locks-sees-later-writes": Mutant(
         "",
-        (("raft.kv", "with_locks_last(self._buckets[:], ", "with_locks_last(self._buckets, "),),
+        (
+            (
+                "raft.state.kv",
+                "with_locks_last(self._buckets[:], ",
+                "with_locks_last(self._buckets, ",
+            ),
+        ),
     ),
     "watch-misses-a-forgotten-deletion-silently": Mutant(
         "",
         (
             (
-                "raft.fsm.changes",
+                "raft.state.changes",
                 "self.floor = max(self.floor, abs(index))",
                 "self.floor = max(self.floor, index)",
             ),
@@ -210,18 +216,18 @@ MUTANTS = {
         "",
         (
             (
-                "raft.values.listing",
+                "raft.state.listing",
                 "if key > after and key.startswith(prefix)",
                 "if key and key >= after and key.startswith(prefix)",
             ),
-            ("raft.values.listing", ".above(after, prefix)", ".above(after[:-1], prefix)"),
+            ("raft.state.listing", ".above(after, prefix)", ".above(after[:-1], prefix)"),
         ),
     ),
     "restored-session-result-has-an-extra-byte": Mutant(
         "",
         (
             (
-                "raft.fsm.sessions",
+                "raft.state.sessions",
                 "known = chunk[:_KNOWN_BYTES] + chunk[_KNOWN_BYTES + 1 :]",
                 "known = bytes(chunk)",
             ),
@@ -231,7 +237,7 @@ MUTANTS = {
         "",
         (
             (
-                "raft.client",
+                "raft.app.data.client",
                 "self.number += 1  # never used again: a copy may still be on its way",
                 "self.number += not (self.in_doubt and self.number)",
             ),
@@ -241,7 +247,7 @@ MUTANTS = {
         "",
         (
             (
-                "raft.server.service",
+                "raft.node.server.service",
                 "self.confirmed_reads[0].read_index <= applied:",
                 "self.confirmed_reads[0].read_index <= applied + 1:",
             ),
@@ -251,7 +257,7 @@ MUTANTS = {
         "",
         (
             (
-                "raft.server.service",
+                "raft.node.server.service",
                 "self.reply(request, messages.LOST)\n            elif",
                 "self.reply(request, messages.NOT_LEADER)\n            elif",
             ),
@@ -261,7 +267,7 @@ MUTANTS = {
         "",
         (
             (
-                "raft.values.counters",
+                "raft.state.counters",
                 "if parsed is None or parsed[1] != operand[1:]:",
                 "if parsed is None or not parsed[1]:",
             ),
@@ -271,33 +277,33 @@ MUTANTS = {
         "",
         (
             (
-                "raft.values.counters",
+                "raft.state.counters",
                 "until - now)\n        number += 1",
                 "until - now)\n        if not owner:\n            number += 1",
             ),
         ),
     ),
     "lease-is-counted-from-the-reply": Mutant(
-        "", (("raft.locks.locking", "self._asked = asked", "self._asked = ticks_ms()"),)
+        "", (("raft.app.locks.locking", "self._asked = asked", "self._asked = ticks_ms()"),)
     ),
     "logged-expiry-deletes-a-renewed-key": Mutant(
         "",
         (
             (
-                "raft.fsm.expiry",
+                "raft.state.expiry",
                 "command[0] == DELETE and self.is_due(_head(payload), now):",
                 "command[0] == DELETE and _head(payload) in self.deadlines:",
             ),
         ),
     ),
     "key-expires-up-to-a-second-early": Mutant(
-        "", (("raft.fsm.expiry", "now + seconds + 1, seconds", "now + seconds, seconds"),)
+        "", (("raft.state.expiry", "now + seconds + 1, seconds", "now + seconds, seconds"),)
     ),
     "old-deadlines-survive-loading-a-snapshot": Mutant(
         "",
         (
             (
-                "raft.fsm.expiry",
+                "raft.state.expiry",
                 "self.deadlines.clear()",
                 "self.idle_ticks = self.checked_at = self.proposed = 0",
             ),
@@ -307,7 +313,7 @@ MUTANTS = {
         "",
         (
             (
-                "raft.server.reaper",
+                "raft.node.server.reaper",
                 "now >= node.sessions.time + CHECKPOINT_S",
                 "now >= expiry.checked_at + CHECKPOINT_S",
             ),
@@ -317,7 +323,7 @@ MUTANTS = {
         "starts twice",
         (
             (
-                "raft.schedules.decision",
+                "raft.app.schedules.decision",
                 "record.is_requested = False  #",
                 "record.is_requested = True  #",
             ),
@@ -326,12 +332,12 @@ MUTANTS = {
     ),
     "resumed-run-skips-nothing": Mutant(
         "on for too long",
-        (("raft.schedules.replay", "length_ms - self._skip(length_ms)", "length_ms"),),
+        (("raft.app.schedules.replay", "length_ms - self._skip(length_ms)", "length_ms"),),
         needs="resume",
     ),
     "missed-run-is-not-recorded": Mutant(
         "neither started nor missed",
-        (("raft.schedules.decision", "record.missed += count", "pass"),),
+        (("raft.app.schedules.decision", "record.missed += count", "pass"),),
         needs="daily",
     ),
 }

@@ -5,7 +5,7 @@ from bisect import bisect_right
 from collections import deque
 
 from host_tools.raftlib import kv, messages
-from raft.server.request import IN_DOUBT
+from raft.node.server.request import IN_DOUBT
 from tests.product import model, runs
 
 GROWTH_BYTES = 64  # of a lock or a counter, which a full store still takes

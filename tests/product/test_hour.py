@@ -34,7 +34,7 @@ def test_boards_with_all_habits_lose_nothing_and_have_a_leader():
 
 
 def test_the_command_fails_if_something_acknowledged_is_not_there(monkeypatch, capsys):
-    forgetful = edited([("raft.kv", "return self.blobs.see(record)", "return None")])
+    forgetful = edited([("raft.state.kv", "return self.blobs.see(record)", "return None")])
     monkeypatch.setattr(hour, "run", partial(hour.run, edit=forgetful))
     monkeypatch.setattr(hour.Replicas, "watch", lambda *_: None)  # which would notice it first
     monkeypatch.setattr("sys.argv", ["hour.py", "--minutes", "0.1"])

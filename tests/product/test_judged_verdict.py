@@ -13,8 +13,8 @@ from tests.product.mutants import edited
 pytestmark = pytest.mark.slow
 
 NO_APP_FIELD = "board.app.relaunch", 'tasks.lives.facts["app"] = "failed"', "pass"
-ONE_PAGE = "raft.report.pages", 'end = _append(room, end, {"more": more})', "pass"
-NO_SENSORS = "raft.report.pages", "if name in part]", "if name in part and name != 'sensors']"
+ONE_PAGE = "raft.node.report.pages", 'end = _append(room, end, {"more": more})', "pass"
+NO_SENSORS = "raft.node.report.pages", "if name in part]", "if name in part and name != 'sensors']"
 
 
 def complaint(defect, ids, nodes=1, rooms=1, edits=()):

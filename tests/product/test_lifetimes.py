@@ -1,6 +1,6 @@
 """Locks and keys that expire, in a cluster that is otherwise quiet."""
 
-from raft.fsm.sessions import CHECKPOINT_S
+from raft.state.sessions import CHECKPOINT_S
 from tests.product.scenes import running, said, until
 
 

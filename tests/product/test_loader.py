@@ -62,7 +62,7 @@ def test_a_hello_nests_at_most_two_imports():
         kept = [n.module for n in imports if not all(one.name.isupper() for one in n.names)]
         return 1 + max(map(depth, kept), default=0)
 
-    assert max(depth("raft.founding.meeting"), depth("raft.founding.adoption")) <= 2
+    assert max(depth("raft.node.founding.meeting"), depth("raft.node.founding.adoption")) <= 2
 
 
 def test_only_the_loader_frees_methods():
@@ -125,7 +125,7 @@ def test_no_rare_code_stays_after_a_takeover_an_outage_and_a_status(project):
     project.wait_for(lambda: [run for run in project.runs()[1:] if run.result == "done"])
     for board in boards:
         board.node.status()
-        assert "raft.report.status" in code_in_use(board)
+        assert "raft.node.report.status" in code_in_use(board)
     project.run(seconds=5)
     for call in [item for item in gc.get_objects() if isinstance(item, Call)]:
         call.argument = None  # the project keeps each run for its own checks
@@ -154,7 +154,7 @@ def test_code_that_runs_at_each_tick_is_loaded_once(project, monkeypatch):
 def test_the_import_for_a_resumed_run_is_not_reported_as_the_apps_blocking(project):
     boards, loaded = project._simulation.boards.values(), []
     for board in boards:
-        board.on_import["raft.schedules.replay"] = lambda boot, module: loaded.append(
+        board.on_import["raft.app.schedules.replay"] = lambda boot, module: loaded.append(
             boot.block(600)
         )
     project.boards[project.runs()[0].boards[0]].restart()

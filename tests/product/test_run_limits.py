@@ -154,12 +154,12 @@ def test_a_missed_run_counts_once_and_hides_no_move(tmp_path, after, runs):
 @pytest.mark.parametrize("delay_s", [0, 2])
 def test_a_board_that_keeps_giving_way_holds_no_healthy_one_back(tmp_path, delay_s):
     program = f"""
-    import raft.locks.backoff
+    import raft.app.locks.backoff
     from raft import loader
 
-    loader.ON_DEMAND = loader.ON_DEMAND.replace("raft.locks.backoff ", "")  # so the change stays
-    assert raft.locks.backoff.REST_S < raft.locks.backoff.MAX_DECLINED_S
-    raft.locks.backoff.REST_S, raft.locks.backoff.MAX_DECLINED_S = 3, 4
+    loader.ON_DEMAND = loader.ON_DEMAND.replace("raft.app.locks.backoff ", "")  # so the edit stays
+    assert raft.app.locks.backoff.REST_S < raft.app.locks.backoff.MAX_DECLINED_S
+    raft.app.locks.backoff.REST_S, raft.app.locks.backoff.MAX_DECLINED_S = 3, 4
     tries = []
 
     @node.exclusive("pump")

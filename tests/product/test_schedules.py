@@ -110,7 +110,7 @@ def test_a_first_run_before_the_cluster_has_an_epoch_delays_no_other(tmp_path):
     stored = f"self._node.own_kv.get({bytes([len(KEY)]) + KEY})"
     after_a_run = f"{review} b'done' in ({stored} or b'') and"
     with running(tmp_path, watering("every_s=10"), 1) as pump:
-        pump.boards[0].edit = edited([("raft.capacity.capacities", review, after_a_run)])
+        pump.boards[0].edit = edited([("raft.node.capacity.capacities", review, after_a_run)])
         until(pump, pump.holder)
         assert not record(pump).epoch
 

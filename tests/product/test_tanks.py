@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.raftlib import history, hold_format, ledger
-from raft.server import vetoes
+from raft.node.server import vetoes
 from tests.product.generated import tanks
 from tests.product.generated.tanks import FILL_S, LASTING, MAX_ON_S, Tank, simulate
 from tests.product.scenes import said

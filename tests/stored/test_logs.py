@@ -21,8 +21,8 @@ from host_tools.raftlib import (
     setting_rules,
 )
 from host_tools.simulation import Simulation
-from raft.founding.claims import UNMARKED, WRITTEN, own_claim
-from raft.settings.reading import sample_in
+from raft.app.settings.reading import sample_in
+from raft.node.founding.claims import UNMARKED, WRITTEN, own_claim
 from tests.product.sites import Site, site_of
 from tests.stored.checks import AGE_S, assert_whole
 from tests.stored.contents import LAMP, PAUSE_S, VALVE

@@ -1,6 +1,6 @@
 """A node's events for tests that want them as values, or not at all. Portable."""
 
-from raft.report.events import Events
+from raft.node.events import Events
 
 
 class Calls(Events):

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from raft.node import Node
-from raft.report.events import Events
+from raft.node.events import Events
+from raft.node.node import Node
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 from tests.support.solo import SECTORS

@@ -9,9 +9,9 @@ What a process is to fail with is told by its environment:
 A function fails once: the working directory's `failed.txt` has the names of those that have. Each
 prints a line when it does:
 
-    [fault] raft.node:Node._send MemoryError
+    [fault] raft.node.node:Node._send MemoryError
 
-A program says `arm("raft.node:Node._send", OSError)`: its next call fails.
+A program says `arm("raft.node.node:Node._send", OSError)`: its next call fails.
 """
 
 import asyncio

@@ -2,8 +2,8 @@
 
 from raft.consensus.state import CANDIDATE
 from raft.members import MAX_MEMBERS
-from raft.node import Node
-from raft.report.events import Events
+from raft.node.events import Events
+from raft.node.node import Node
 from raft.wire.messages import MAX_NUMBER
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET

@@ -18,11 +18,11 @@ FAULT = "[fault] "
 PROGRAMS = PROJECT / "tests" / "support" / "programs"
 # Where a failure may keep another from being told, or counted
 TELLING = (
-    "raft.report.events:",
+    "raft.node.events:",
     "raft.interpreter:",
     "board.supervision.safe_mode:",
     "board.supervision.tasks:",
-    "raft.api.runner:",
+    "raft.app.runner:",
     "board.supervision.blame:",
 )
 # Failures of tasks that find no memory to be told: of each, and again after its pause, until the
@@ -38,7 +38,7 @@ QUICK = {
     "board.supervision.safe_mode:RESTART_S": 0,
     "board.supervision.safe_mode:WITHIN_MS": 0,
     "board.supervision.tasks:PAUSE_MS": 10,
-    "raft.api.runner:PAUSE_MS": 10,
+    "raft.app.runner:PAUSE_MS": 10,
     "board.radio.wifi:STABLE_MS": 1,
     "board.radio.wifi:RETRY_MS": 120,
     "board.radio.wifi:POLL_MS": 20,

@@ -59,7 +59,7 @@ def plant_edits(edits):
 
 def plant_class(mutant):
     """Replace a part of the node with its faulty subclass, wherever it is already imported."""
-    from raft.runtime import wiring
+    from raft.node import wiring
     from tests.cluster.mutants.named import mistake
 
     for name, faulty in mistake(mutant).parts.items():

@@ -7,7 +7,7 @@ its own.
 import struct
 
 from raft.interpreter import draw
-from raft.node import Node
+from raft.node.node import Node
 from raft.wire.access import ADMIN, OWNER, Gate, credential
 from raft.wire.client_codec import Caller
 from raft.wire.messages import MAX_DATAGRAM, PEER_BYTES, Codec, Message, parse

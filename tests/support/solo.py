@@ -2,8 +2,8 @@
 
 from raft import requests
 from raft.consensus.state import LEADER
-from raft.fsm import sessions
-from raft.node import Node
+from raft.node.node import Node
+from raft.state import sessions
 from raft.storage.sector import SECTOR_BYTES
 from raft.storage.store import PAGE_BYTES
 from raft.wire.messages import COMMAND

@@ -4,8 +4,8 @@ from collections.abc import Callable
 from typing import Any
 
 from raft.consensus.state import FOLLOWER, LEADER
-from raft.node import Node
-from raft.report.events import Events
+from raft.node.events import Events
+from raft.node.node import Node
 from raft.wire.messages import (
     APPEND,
     APPEND_REPLY,

@@ -12,7 +12,7 @@ from tests.support.tiers import KEPT, may_skip_modules
 
 # Packages that tests run without importing them, each with the start of such a test's id
 NOT_IMPORTED = {
-    "apps": "tests/firmware/api/test_apps.py",
+    "apps": "tests/firmware/app/test_apps.py",
     "board.memory": "tests/boards/on_boards/test_makefile.py",
     "board.ota": "tests/boards/on_boards/test_updates.py",
     "board.storage": "tests/firmware/board/test_identity_memory.py",
@@ -21,8 +21,8 @@ NOT_IMPORTED = {
     "host_tools.starter": "tests/host_tools/testing/test_simulate.py::test_the_starter_keeps",
     "host_tools.ui.web": "tests/host_tools/web/test_guards.py",
     "host_tools.virtual.library": "tests/host_tools/virtual/test_library.py",
-    "host_tools.virtual.stubs": "tests/firmware/api/test_apps.py",
-    "raft.locks": "tests/product/test_jobs.py",
+    "host_tools.virtual.stubs": "tests/firmware/app/test_apps.py",
+    "raft.app.locks": "tests/product/test_jobs.py",
     "raft.remote": "tests/product/test_pump.py::test_a_client_board",
 }
 

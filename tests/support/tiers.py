@@ -25,7 +25,7 @@ QUICK, SLOW, ALL = "quick", "slow", "all"
 
 SAMPLED = 5  # one quick portable file in so many runs under each further interpreter
 # These differ most between interpreters, so the sample has all of them.
-ALWAYS = "tests/support/interpreter/", "tests/firmware/api/", "tests/firmware/fsm/"
+ALWAYS = "tests/support/interpreter/", "tests/firmware/app/", "tests/firmware/state/"
 SLOW_MODULE = re.compile(r"^pytestmark = (\[\s*)?pytest\.mark\.slow\b", re.MULTILINE)
 SELECTION = Path(__file__).with_name("sample.toml")
 # For each file that sample.toml lists, the names of the slow tests that the sample keeps

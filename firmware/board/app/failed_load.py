@@ -9,18 +9,18 @@ A board that has lacked proof and gets it again says so at `_proof/PIN/LOCK`, as
 [1, a random number, the pins that were on]. The others then stop reporting those pins.
 """
 
+from raft.app.locks.job import GiveWay
 from raft.interpreter import draw, sleep_ms, ticks_diff, ticks_ms
-from raft.kv import MAX_KEY
-from raft.locks.job import GiveWay
 from raft.requests import ClusterError
-from raft.values.padded import fields_in, padded
+from raft.state.kv import MAX_KEY
+from raft.state.padded import fields_in, padded
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.app.outputs import Output
     from board.app.proof import Proof
-    from raft.locks.job import Job
-    from raft.schedules.run import Run
+    from raft.app.locks.job import Job
+    from raft.app.schedules.run import Run
 
 REASON = "pin %d has no proof that its load runs"
 REPAIR_SIZE, REPAIR_MS = 32, 2000

@@ -15,9 +15,9 @@ stopped, the timer switches the outputs off within 1.1 s, and the board then res
 import machine
 
 from board.supervision.watchdog import START_MS
+from raft.app.locks.locking import RENEWALS, Taking
 from raft.interpreter import MAY_KEEP_LOCKS, on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
 from raft.loader import WATCHDOG_CODE, free_code
-from raft.locks.locking import RENEWALS, Taking
 
 RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
 TIMER_MS = 100

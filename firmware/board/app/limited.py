@@ -6,15 +6,15 @@ so the rest counts from then.
 The time on outlasts a lost lock. The holder shares it at the key `_on/N/LOCK`, for the lock's
 output number N, as the padded list [1, seconds, board]. A schedule's runs keep their own count.
 
-Overruns in a row (raft/locks/hold_format.py) count for the job that has switched the output on.
+Overruns in a row (raft/app/locks/hold_format.py) count for the job that has switched the output on.
 A regular on-time ends a row: that of a run once it is done, and a short one after CALM_MS of rest.
 """
 
+from raft.app.locks.hold_format import NOT_ON, ON_PREFIX, ON_SIZE, OWNER_SERIAL, SERIALS, STOPPED_S
 from raft.interpreter import MAY_KEEP_LOCKS, sleep_ms, ticks_diff, ticks_ms
-from raft.kv import MAX_KEY
-from raft.locks.hold_format import NOT_ON, ON_PREFIX, ON_SIZE, OWNER_SERIAL, SERIALS, STOPPED_S
 from raft.requests import ClusterError
-from raft.values.padded import fields_in, padded
+from raft.state.kv import MAX_KEY
+from raft.state.padded import fields_in, padded
 
 POLL_MS = 100
 SHARE_MS = 500

@@ -1,7 +1,7 @@
 """Checks the arguments of `Node.output`, and makes the output. Loaded until the node runs."""
 
 from board.app.outputs import Output
-from raft.locks.job import job_of
+from raft.app.locks.job import job_of
 
 MAX_S = 5 * 24 * 3600  # a difference of ticks ends at 6.2 days
 

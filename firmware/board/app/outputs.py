@@ -4,8 +4,8 @@ import asyncio
 
 import machine
 
+from raft.app.locks.locking import LockLost
 from raft.interpreter import MAY_REST, sleep_ms
-from raft.locks.locking import LockLost
 
 POLL_MS = 100
 
@@ -13,9 +13,9 @@ POLL_MS = 100
 class Output:
     """Used like a `machine.Pin`.
 
-    job: whose lock guards it (raft/locks/job.py). taking: of that lock, while a task is inside it.
-    former: the name that its lock had in the deployment before, if that was another (renamed.py).
-    owners: the jobs that want it on. It goes off when the last of them ends its work.
+    job: whose lock guards it (raft/app/locks/job.py). taking: of that lock, while a task is inside
+    it. former: the name that its lock had in the deployment before, if that was another
+    (renamed.py). owners: the jobs that want it on. It goes off when the last of them ends its work.
     """
 
     limits = None  # or limited.Limits
@@ -76,7 +76,7 @@ class Output:
         return [self.job]
 
     def _waits(self) -> bool:
-        """Whether a resumed run keeps it off for now (raft/schedules/replay.py)."""
+        """Whether a resumed run keeps it off for now (raft/app/schedules/replay.py)."""
         return all([job.run and job.run.defers(self) for job in self.owners])
 
     def switch_on(self) -> None:

@@ -145,7 +145,7 @@ class Probation:
     def _hand_over(self, node) -> bool:
         if IS_CLIENT:
             return False
-        from raft.server.handover import hand_over
+        from raft.node.server.handover import hand_over
 
         return hand_over(node, self._name)
 

@@ -12,11 +12,11 @@ import machine
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.requests import ClusterError
-from raft.values.counters import holder_in
+from raft.state.counters import holder_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.schedules.run import Run
+    from raft.app.schedules.run import Run
 
 NO_PROOF, STUCK = "no_proof", "stuck"
 POLL_MS = 250
@@ -43,7 +43,7 @@ class Proof:
         if not callable(proof):
             raise ValueError("proof is another pin or a function: %.20r" % (proof,))
         self.output, self._read, self._allowed_ms = output, proof, int(1000 * proof_s)
-        output.proof_ms = self._allowed_ms  # for raft/schedules/losses.py
+        output.proof_ms = self._allowed_ms  # for raft/app/schedules/losses.py
         self._is_stuck = False
         self._fault, self.jobs = "", []  # that it has reported, and to which jobs
         node.beside("proof", self._watch)

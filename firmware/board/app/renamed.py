@@ -6,8 +6,8 @@ deployment, this board holds both locks.
 
 import asyncio
 
+from raft.app.locks.locking import LOST, Taking
 from raft.interpreter import sleep_ms
-from raft.locks.locking import LOST, Taking
 
 POLL_MS = 100
 

@@ -10,7 +10,7 @@ from raft.limits import MIN_STATUS_BYTES
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.supervision.tasks import Tasks
-    from raft.node import Node
+    from raft.node.node import Node
 
 # An update needs about 5,000 free bytes to start.
 # The end of the trial frees 1,600 of them.

@@ -26,7 +26,7 @@ MAX_READS = 16  # of frames that complete no datagram, before the node has its t
 
 class Broadcaster(Greeter):
     """The handshake by ESP-NOW. In the place of a port, its hellos have a hash of the names of the
-    node's state machines (raft/api/opening.py compares them)."""
+    node's state machines (raft/app/data/opening.py compares them)."""
 
     def _hints(self, peer, ports):
         return (NOWHERE,)
@@ -43,7 +43,7 @@ class Link(Endpoint):
     NAME = "link"
     EVERY = 1  # step
     home = 0  # the channel that NVS has, unless `roaming` knows a newer one
-    callers: tuple = ()  # of raft/survey.py, which await a peer's status
+    callers: tuple = ()  # of raft/health/survey.py, which await a peer's status
     _requests: tuple = ()  # for the status, each as (frame, MAC)
 
     def __init__(self, node, port: int, wifi) -> None:
@@ -167,7 +167,7 @@ class Link(Endpoint):
             reply_by_radio(node, self.radio, *request)
 
     def open_caller(self, member: int) -> object:
-        """An endpoint by which raft/survey.py requests that member's status."""
+        """An endpoint by which raft/health/survey.py requests that member's status."""
         from board.radio.statuses import ByRadio
 
         return ByRadio(self, member, self._node.codec.view)

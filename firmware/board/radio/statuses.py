@@ -1,6 +1,6 @@
 """Carries statuses between nodes by ESP-NOW. Loaded for each request."""
 
-from raft.server.request import Request
+from raft.node.server.request import Request
 from raft.wire.access import UNKNOWN
 from raft.wire.messages import BUSY, STALE, STATUS
 from raft.wire.udp import SHORT_BYTES
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from board.radio.espnow import EspNow
     from board.radio.link import Link
     from raft._hints import Buffer
-    from raft.node import Node
+    from raft.node.node import Node
 
 
 def reply_by_radio(node: "Node", radio: "EspNow", frame: bytes, mac: bytes) -> None:
@@ -34,7 +34,7 @@ def reply_by_radio(node: "Node", radio: "EspNow", frame: bytes, mac: bytes) -> N
 
 
 class ByRadio:
-    """As much of an Endpoint as raft/survey.py needs, to one member by ESP-NOW."""
+    """As much of an Endpoint as raft/health/survey.py needs, to one member by ESP-NOW."""
 
     _chunks: "list | tuple" = ()  # of the reply, since a small heap may have no block of its size
 

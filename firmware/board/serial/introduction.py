@@ -24,7 +24,7 @@ def introduce(node, events, deployed, wifi, counts):
         facts.update(role=core.role_name(), term=core.term, leader=core.leader)
         runner = getattr(node, "runner", None)
         if runner and runner.has_failures:
-            from raft.report.task_fields import task_fields
+            from raft.node.report.task_fields import task_fields
 
             facts["failing"] = ",".join(task_fields(node).get("failing", ()))
         if "gone_back" in node.about:

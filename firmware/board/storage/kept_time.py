@@ -20,7 +20,7 @@ MAX_STOP_S = 3600  # a calendar that an app or a tool has set shows as a longer 
 
 
 def save(clock) -> None:
-    """clock: a raft.daytime.clock.Clock."""
+    """clock: a raft.app.daytime.clock.Clock."""
     if clock.is_settled and clock.utc():
         fields = int(time.time()), clock.seconds(), clock.set_at, clock.source
         nvs = NVS(NAMESPACE)

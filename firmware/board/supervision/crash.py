@@ -4,7 +4,7 @@ import gc
 
 from board.supervision import safe_mode
 from raft.interpreter import print_exception
-from raft.report.events import Events
+from raft.node.events import Events
 
 
 def restart(error, lives, events=None):

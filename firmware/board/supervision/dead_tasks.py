@@ -3,7 +3,7 @@
 import asyncio
 
 from raft.interpreter import IS_CPYTHON, sleep_ms
-from raft.report.task_fields import is_unretrieved
+from raft.node.report.task_fields import is_unretrieved
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -57,8 +57,8 @@ def end_thread():
     A soft reset hangs if it kills a thread that waits in a socket, or for a name server. Without
     the link, lwIP aborts all connections, but a look-up has to time out.
     """
-    if "raft.api.worker" in sys.modules:
-        from raft.api.worker import is_running
+    if "raft.app.worker" in sys.modules:
+        from raft.app.worker import is_running
 
         if is_running():
             _station().disconnect()

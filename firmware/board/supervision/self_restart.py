@@ -47,6 +47,6 @@ def _is_deploying(tasks) -> bool:
 def _hands_over(node, cause: str) -> bool:
     if IS_CLIENT:
         return False
-    from raft.server.handover import hand_over
+    from raft.node.server.handover import hand_over
 
     return hand_over(node, cause)

@@ -4,7 +4,7 @@ import gc
 
 from board.record import SUPERVISED
 from board.supervision.watched import Watched
-from raft.api.runner import PAUSE_MS, Runner, Task
+from raft.app.runner import PAUSE_MS, Runner, Task
 from raft.interpreter import print_exception, sleep_ms
 
 STEP_MS = 125

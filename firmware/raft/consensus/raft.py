@@ -11,7 +11,7 @@ messages (`step`) and commands (`propose`), and carries out each `Ready` (state.
         last_applied += 1
         apply node.log.entry(last_applied) to the state machine, and reply to its client
 
-The driver owns the state machine, and so lastApplied. raft/node.py is the driver on a board.
+The driver owns the state machine, and so lastApplied. raft/node/node.py is the driver on a board.
 `Raft` trusts its driver, and core.py wraps it in checks. rpc.py has the messages.
 
 Whatever Figure 2 lacks is a *part* in a file of its own, which a first reading can skip: reads.py,
@@ -39,7 +39,8 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Callable
 
-    from raft._hints import AnyLog, Buffer, Log
+    from raft._hints import Buffer
+    from raft.consensus.memory_log import Log, MemoryLog
     from raft.consensus.progress import Progress
     from raft.consensus.rpc import Message
 
@@ -55,7 +56,7 @@ class Raft:
     overfull_sectors = 0  # not 0 while the node has dropped its state: see snapshots.py
 
     def __init__(
-        self, node: int, founders: Members, log: "AnyLog", term: int, vote: int,
+        self, node: int, founders: Members, log: "Log | MemoryLog", term: int, vote: int,
         draw: "Callable[[int, int], int]", heartbeat_ms: int = state.HEARTBEAT_MS,
         election_ms: "tuple[int, int]" = state.ELECTION_MS, doubt: int = 0, lease: bool = False,
         remove_dead_ms: int = 0, least_voters: int = 3,

@@ -3,9 +3,9 @@
 A snapshot travels in chunks, in order. The sender's state is in the peer's `Progress`, and the
 receiver's is `log.coming`, which survives a restart.
 
-An *overfull* node has dropped its state machine for lack of heap (raft/capacity/overfull.py), and
-takes a snapshot even of entries that it has. `Raft.overfull_sectors` is then the flash that it had
-reserved for a snapshot of its own, and which the leader's may use instead.
+An *overfull* node has dropped its state machine for lack of heap (raft/node/capacity/overfull.py),
+and takes a snapshot even of entries that it has. `Raft.overfull_sectors` is then the flash that it
+had reserved for a snapshot of its own, and which the leader's may use instead.
 """
 
 from raft.consensus import progress, rpc

@@ -9,7 +9,7 @@ from raft.wire import messages
 from raft.wire.access import OWNER, UNKNOWN, Gate
 from raft.wire.seal import keys_of
 
-UPDATE = b"\6"  # as in raft/server/service.py
+UPDATE = b"\6"  # as in raft/node/server/service.py
 FIRST_LOG_ORDER = 10  # of board/logs.py
 
 
@@ -42,7 +42,7 @@ class Agent:
         node.connection.endpoint.send(gate.frame(size), sender)
 
     def _status_page(self, request: bytes) -> bytes:
-        from raft.report.pages import packed
+        from raft.node.report.pages import packed
 
         room = self._gate.frame(messages.MAX_REPLY)
         return bytes(packed([self._node.describe()], room, bytes(request)))

@@ -17,7 +17,7 @@ from raft.wire import messages  # noqa: F401
 from raft import requests
 from raft.interpreter import ticks_ms
 from raft.remote.connection import Connection
-from raft.values.listing import keys_answer, keys_query
+from raft.state.listing import keys_answer, keys_query
 
 
 class Client:
@@ -96,8 +96,8 @@ class Client:
         """The value as the apps' declarations take it (settings/rules.py). Raises ValueError."""
         key, value = _bytes(key), _bytes(value)
         if key.startswith(b"settings/") and self._get(b"_settings", began) == b"1":
-            from raft.settings.entry import entered, stored
-            from raft.values.json_text import read_value
+            from raft.app.settings.entry import entered, stored
+            from raft.state.json_text import read_value
 
             for page in self._keys(b"_settings/", began):
                 for row in read_value(self._get(page, began) or b"[]")[1:]:  # type: ignore[index]

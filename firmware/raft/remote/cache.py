@@ -1,18 +1,18 @@
 """A client board's copy of the keys that its app uses, kept current by a watch.
 
-A node allows each client one watch (raft/server/watchers.py), so the watch is for what all prefixes
-have in common, and other keys are dropped here.
+A node allows each client one watch (raft/node/server/watchers.py), so the watch is for what all
+prefixes have in common, and other keys are dropped here.
 """
 
 import struct
 
 from raft import requests
-from raft.fsm.changes import Changes
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.kv import KeyValue
 from raft.remote.connection import FIRST_WAIT_MS
 from raft.requests import ANY_EPOCH, ClusterError, Unknown
-from raft.values.listing import keys_answer, keys_query
+from raft.state.changes import Changes
+from raft.state.kv import KeyValue
+from raft.state.listing import keys_answer, keys_query
 from raft.wire import messages
 
 TIMEOUT_MS = 5000

@@ -7,9 +7,9 @@ The coroutines wait only through `pause`. With asyncio that sleeps while another
 import struct
 from binascii import unhexlify
 
-from raft.fsm.sessions import DONE, EXPIRED_TRIES, OPEN, command, had_no_effect
 from raft.interpreter import draw, ticks_diff, ticks_ms
 from raft.requests import NotCommitted, Unknown, outage, read
+from raft.state.sessions import DONE, EXPIRED_TRIES, OPEN, command, had_no_effect
 from raft.wire import messages, udp
 from raft.wire.access import EVERYBODY, Credential
 from raft.wire.client_codec import Caller

@@ -4,23 +4,23 @@ import asyncio
 
 from raft import interpreter, requests
 from raft.consensus.state import FOLLOWER
-from raft.fsm.machines import EXPIRING
-from raft.fsm.sessions import HEADER_BYTES, STAMP_BYTES
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.kv import DELETE
 from raft.loader import unload_idle
+from raft.node.events import Events
+from raft.node.report.app_fields import app_fields
+from raft.node.report.job_fields import job_fields
 from raft.remote.connection import TIMEOUT_MS, Connection, Session
-from raft.report.app_fields import app_fields
-from raft.report.events import Events
-from raft.report.job_fields import job_fields
 from raft.requests import ClusterError
+from raft.state.kv import DELETE
+from raft.state.machines import EXPIRING
+from raft.state.sessions import HEADER_BYTES, STAMP_BYTES
 from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER, WATCH
 
 CACHE_MS = 10000
 TICK_MS = 250
 REPORT_TICKS = 8  # between two `stat` events
 AGENT_MS = 90000  # without a word from raftctl, until the code that answers it is unloaded
-SECONDS_BYTES = 4  # as in fsm/expiry.py, which a client board lacks
+SECONDS_BYTES = 4  # as in state/expiry.py, which a client board lacks
 MAX_COMMAND = MAX_DATA - STAMP_BYTES - HEADER_BYTES
 
 
@@ -38,7 +38,7 @@ class Bystander:
 
 
 class Driver:
-    """See raft.node.Node for the attributes that both have.
+    """See raft.node.node.Node for the attributes that both have.
 
     cache: None until the app has a dict, a counter or a watch, and on a board that sleeps.
     asked_at: when raftctl was heard last, in ticks, or None. on_sleep: see board/sleep.py.

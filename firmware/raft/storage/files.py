@@ -22,7 +22,7 @@ COUNT, SIZE, ERASE = 4, 5, 6  # operations of `ioctl`
 CHECKED_FILES = 128  # at most, by one call of `check_files`
 GROUP = 8  # sectors in one subfolder
 UNFINISHED = "raft.unfinished"  # this file is in the folder until all sectors are
-OWNER_FILE = "owner.json"  # see api/log_owner.py
+OWNER_FILE = "owner.json"  # see standalone/log_owner.py
 LOCAL_FLASH = "raft.flash"  # the log of a node that `raftctl node` runs
 ERASED = b"\xff" * SECTOR_BYTES
 

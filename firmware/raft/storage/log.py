@@ -3,7 +3,7 @@
 consensus/memory_log.py describes the interface.
 
 An entry is a tuple (term: int, kind: int, data: bytes); indexes start at 1. If the store has
-`blobs`, the data of a long command are a blob instead (raft/values/blobs.py). What the store
+`blobs`, the data of a long command are a blob instead (raft/state/blobs.py). What the store
 has made durable may leave the RAM, and is read back from flash when a follower needs it. What
 has left the flash as well is in the snapshot, and raises Compacted here.
 """
@@ -11,13 +11,13 @@ has left the flash as well is in the snapshot, and raises Compacted here.
 import struct
 
 from raft.consensus.rpc import COMMAND
-from raft.fsm.sessions import STAMP_BYTES, head_of, is_distinct, restamped
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP
 from raft.limits import CACHED_BYTES, SMALL_ENTRIES_BYTES
 from raft.refusals import Compacted
+from raft.state.blobs import SHORT_COMMAND, size_of
+from raft.state.sessions import STAMP_BYTES, head_of, is_distinct, restamped
 from raft.storage.ring import RESERVE, Snapshot
 from raft.storage.sector import SECTOR_BYTES, record_bytes
-from raft.values.blobs import SHORT_COMMAND, size_of
 
 FEW = 8  # entries that are read from flash where it isn't worth more
 ENTRY_RAM_BYTES = 64  # what an entry costs in RAM beside its data: tuple, bytes object, slot

@@ -3,7 +3,7 @@
 import struct
 from binascii import crc32
 
-from raft.values.blobs import EXTENT, SHORT_VALUE, make
+from raft.state.blobs import EXTENT, SHORT_VALUE, make
 
 KEY_AT = 4  # in a chunk of the store: behind its length, the empty name, and the key's length
 

@@ -9,8 +9,8 @@ from binascii import crc32
 from raft.consensus.rpc import COMMAND
 from raft.interpreter import SMALL_HEAP
 from raft.refusals import Compacted, StoreError
+from raft.state.blobs import SHORT_COMMAND, Blobs, of_command, position_of
 from raft.storage.sector import DATA, DATA_AT, ENTRY, HEADER_BYTES, NONE, SNAPSHOT
-from raft.values.blobs import SHORT_COMMAND, Blobs, of_command, position_of
 
 AROUND_BYTES = 64 if SMALL_HEAP else 0  # what an entry takes beside its data when it is read
 RESERVE = 4  # sectors that commands may not use: terms, votes and no-ops must go on

@@ -22,6 +22,7 @@ the log doesn't move on.
 import struct
 from binascii import crc32
 
+from raft.state.blobs import HEAD_BYTES, position_of
 from raft.storage.ring import RESERVE, Ring, Snapshot, StoreError, StoreFull
 from raft.storage.sector import (
     BEGIN,
@@ -51,7 +52,6 @@ from raft.storage.sector import (
     record_bytes,
     seal_again,
 )
-from raft.values.blobs import HEAD_BYTES, position_of
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

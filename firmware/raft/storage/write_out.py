@@ -6,9 +6,9 @@ The linker moves here the methods of the store that nothing else calls.
 import struct
 
 from raft.loader import keep
+from raft.state.blobs import size_of
 from raft.storage.ring import RESERVE
 from raft.storage.sector import DATA_AT, HEADER_BYTES, SLICED_BYTES
-from raft.values.blobs import size_of
 from raft.wire.messages import MAX_PIECE
 
 

@@ -57,11 +57,12 @@ class Greeter:
     dropped. broadcast: the hosts at which it looks for "auto" nodes. refused: answers of peers that
     weren't admitted.
 
-    foreign: for each peer with entries of another founding, whether it leads (raft/founding/).
+    foreign: for each peer with entries of another founding, whether it leads (raft/node/founding/).
     foreign_checks: for how many more checks of who is silent such a peer counts as running.
-    replies: what a node with an empty log has learnt from each peer (raft/founding/voting.py).
-    left_ids: the latest foundings that it has left with an empty log (raft/founding/adoption.py).
-    first_led: (id, ticks) of the leader that it may join, and since when that is known to lead.
+    replies: what a node with an empty log has learnt from each peer (raft/node/founding/voting.py).
+    left_ids: the latest foundings that it has left with an empty log
+    (raft/node/founding/adoption.py). first_led: (id, ticks) of the leader that it may join, and
+    since when that is known to lead.
     """
 
     first_led: tuple = 0, 0  # Class attribute: only a node that joins spends heap on its own.

@@ -89,7 +89,7 @@ from raft.consensus.rpc import (  # noqa: F401
 from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 from raft.limits import DATAGRAM_BUFFER_BYTES
 from raft.members import is_valid
-from raft.values.blobs import SHORT_COMMAND, Blobs, size_of
+from raft.state.blobs import SHORT_COMMAND, Blobs, size_of
 from raft.wire.cipher import BLOCK_BYTES, hide, reveal
 from raft.wire.seal import SEAL_BYTES, TAG_BYTES, number
 

@@ -119,7 +119,7 @@ def _parse(run: _Run, rest: bytes | None, fragment: Fragment) -> bytes | None:
 
 
 def _split(stretch: list[bytes], index: int) -> tuple[list[bytes], bytes, list[bytes]]:
-    """What may be sessions, what may be the clock (raft/fsm/sessions.py), and the rest."""
+    """What may be sessions, what may be the clock (raft/state/sessions.py), and the rest."""
     count = 0
     while count < len(stretch) and _is_session(stretch[count], index):
         count += 1

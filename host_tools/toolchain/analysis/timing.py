@@ -12,7 +12,7 @@ from host_tools.toolchain.analysis.description import COMPUTED, Call, Descriptio
 from host_tools.toolchain.analysis.expressions import last_name
 from host_tools.toolchain.apps.app_folder import LIB
 
-SERVER_WAIT_S = 300  # ROUTER_MS of firmware/raft/daytime/readings.py, and the boards' start
+SERVER_WAIT_S = 300  # ROUTER_MS of firmware/raft/app/daytime/readings.py, and the boards' start
 READING_TIME = "utc", "local_time"
 BY_HAND = "`server = false` if you will run `raftctl time --set` after each power cut"
 

@@ -35,26 +35,29 @@ class Part:
 # The API of manual/apps.md. Each part is named by the method of the node that returns it.
 PARTS = {
     "dict": Part(
-        "raft.shared", "keys values items local changes on_change", "get set delete cas update",
-        "key value ttl_s default expected new function call wait",
+        "raft.app.data.shared", "keys values items local changes on_change",
+        "get set delete cas update", "key value ttl_s default expected new function call wait",
     ),
-    "counter": Part("raft.shared", "value", "get add", "delta wait"),
-    "setting": Part("raft.settings.declared", "value name declaration", "get set", "value wait"),
-    "reading": Part("raft.settings.reading", "value report", "", "value"),
+    "counter": Part("raft.app.data.shared", "value", "get add", "delta wait"),
+    "setting": Part(
+        "raft.app.settings.declared", "value name declaration", "get set", "value wait"
+    ),
+    "reading": Part("raft.app.settings.reading", "value report", "", "value"),
     "lock": Part("raft.lock", "number left_ms disarm", "", ""),
-    "exclusive": Part("raft.locks.job", "", "", ""),
+    "exclusive": Part("raft.app.locks.job", "", "", ""),
     "schedule": Part(
-        "raft.schedules.schedule", "sleep skip expect number done_s", "", "seconds repeat reason"
+        "raft.app.schedules.schedule", "sleep skip expect number done_s", "",
+        "seconds repeat reason",
     ),
     "job_control": Part(
-        "raft.schedules.controller", "", "state history run stop pause unpause", "on seconds"
+        "raft.app.job_control.controller", "", "state history run stop pause unpause", "on seconds"
     ),
     "output": Part("board.app.guard", "value on off rested", "", "level"),
-    "machine": Part("raft.custom", "local", "command query", "payload wait"),
-    "members": Part("raft.api.roster", "", "", ""),
-    "health": Part("raft.survey", "", "", ""),
+    "machine": Part("raft.app.data.custom", "local", "command query", "payload wait"),
+    "members": Part("raft.app.roster", "", "", ""),
+    "health": Part("raft.health.survey", "", "", ""),
     "client": Part(
-        "raft.client", "watch after timeout_ms",
+        "raft.app.data.client", "watch after timeout_ms",
         "get put delete cas add lock unlock query command",
         "key value expected new delta owner ttl_s prefix after payload wait",
     ),
@@ -295,7 +298,8 @@ def _api() -> set[str]:
 
 
 def _of_node() -> set[str]:
-    files = "raft/program.py", "raft/node.py", "raft/runtime/*.py"
+    bases = "node", "lifecycle", "housekeeping", "pacing", "wiring"
+    files = "raft/program.py", *(f"raft/node/{name}.py" for name in bases)
     return {"VERSION"}.union(*map(_attributes, files))
 
 

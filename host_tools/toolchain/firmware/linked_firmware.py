@@ -26,18 +26,22 @@ from host_tools.toolchain.symbols import Symbols
 
 MAIN = "main.py"
 START = "board.start"
-NODE = "raft.node"
+NODE = "raft.node.node"
 PROGRAM = "raft.program"
 INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
-LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.locks.turns"
-TIME_OF_DAY, DAILY, SNTP = "raft.daytime.clock", "raft.schedules.daily", "raft.daytime.sntp"
-SHARING, PACER = "raft.schedules.sharing", "raft.schedules.pacer"
-RESUME, INTERVAL = "raft.schedules.resume", "raft.schedules.interval"
-COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
+LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.app.locks.turns"
+TIME_OF_DAY, DAILY, SNTP = (
+    "raft.app.daytime.clock",
+    "raft.app.schedules.daily",
+    "raft.app.daytime.sntp",
+)
+SHARING, PACER = "raft.app.schedules.sharing", "raft.app.schedules.pacer"
+RESUME, INTERVAL = "raft.app.schedules.resume", "raft.app.schedules.interval"
+COUNTERS = "raft.state.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
 # Each is loaded and unloaded with the one module that imports it.
-JOINING = "board.radio.channels", "raft.schedules.leads", "raft.schedules.losses"
+JOINING = "board.radio.channels", "raft.app.schedules.leads", "raft.app.schedules.losses"
 AT_START = "board.boot", "raft.storage.recovery"  # loaded only before the heap can be fragmented
 UNLOADED = {
     module
@@ -49,34 +53,34 @@ FREED = {name: table for name, table in vars(loader).items() if name.endswith("_
 
 # What main.py, node.py by its name, and raftctl ask for
 CLIENT_ROOTS = (f"{START}:main", "board.versions:enter", "board.versions:now")
-ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:text")
+ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.node.server.texts:text")
 # The modules that implement the API of apps
 FOR_PROGRAMS = (
-    "raft.shared", "raft.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
-    "raft.api.feed", "raft.api.release", "raft.api.session",
+    "raft.app.data.shared", "raft.app.data.custom", "raft.app.data.client", "raft.app.data.watch",
+    "raft.app.data.feed", "raft.app.data.session", "raft.requests", "raft.lock",
     *(
-        f"raft.{package}.{file.stem}"
-        for package in ("daytime", "locks", "schedules", "settings")
-        for file in FIRMWARE.glob(f"raft/{package}/[a-z]*.py")
+        f"raft.app.{package}.{file.stem}"
+        for package in ("daytime", "job_control", "locks", "schedules", "settings")
+        for file in FIRMWARE.glob(f"raft/app/{package}/[a-z]*.py")
     ),
 )  # fmt: skip
 # Apps catch the errors of these, and people read them: they keep their texts.
 READABLE = (
-    *FOR_PROGRAMS, PROGRAM, "raft.api.opening", DRIVER, "raft.remote.connection",
-    "raft.remote.cache", "raft.fsm.expiry", "raft.server.vetoes", "board.memory.no_bluetooth",
-    "raft.survey", "raft.guarded", "raft.report.machine_fields", "raft.fsm.contract",
-    "raft.values.json_text",
+    *FOR_PROGRAMS, PROGRAM, "raft.app.data.opening", DRIVER, "raft.remote.connection",
+    "raft.remote.cache", "raft.state.expiry", "raft.node.server.vetoes", "raft.health.survey",
+    "board.memory.no_bluetooth", "raft.app.data.guarded", "raft.node.report.machine_fields",
+    "raft.app.data.contract", "raft.state.json_text",
 )  # fmt: skip
-MISTAKES = "raft.api.mistakes"  # The linker makes this on-demand module of some of those texts.
+MISTAKES = "raft.app.mistakes"  # The linker makes this on-demand module of some of those texts.
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
-FEED = "raft.api.feed", "raft.fsm.changes"
-WORKER = "raft.api.worker"
+FEED = "raft.app.data.feed", "raft.state.changes"
+WORKER = "raft.app.worker"
 # What a client board loads when it has a cache, or raftctl speaks to it
-CLIENT_LAZY = "raft.remote.cache", "raft.kv", "raft.fsm.changes", "raft.remote.agent"
+CLIENT_LAZY = "raft.remote.cache", "raft.state.kv", "raft.state.changes", "raft.remote.agent"
 # What runs for a board's whole life, or hardly ever
 SELDOM = (
     START, "board.boot", "board.serial.console", "board.supervision.safe_mode", "raft.config",
-    "raft.members", "raft.server.admin", "raft.storage.compaction", "raft.storage.recovery",
+    "raft.members", "raft.node.server.admin", "raft.storage.compaction", "raft.storage.recovery",
     "raft.storage.store", "board.radio.health", "board.stages", "Leading.step",
     "Forwarding.rescue", "Service.hold", "Raft._start_election", "Wiring._use_blobs",
     # Not seldom, but what they call takes a piece of heap in any case
@@ -84,7 +88,7 @@ SELDOM = (
 )  # fmt: skip
 WITHOUT_PSRAM = {"SMALL_HEAP": True, "HAS_PSRAM": False}  # of raft/interpreter.py
 # Its texts go to clients, who can't know the numbers that a board has for them: so in the place of
-# firmware/raft/server/texts.py comes this.
+# firmware/raft/node/server/texts.py comes this.
 REFUSED = "raft.refusals:Refused"
 TEXTS = """
 TEXTS = {texts}
@@ -140,7 +144,7 @@ class Public:
         module, _, own = str(name).partition(":")
         if name == f"{PROGRAM}:Node.*":  # The members that the app names keep theirs in any case.
             return False
-        is_seen = module in (*FOR_PROGRAMS, "raft.report.events") and own in self.CLASSES
+        is_seen = module in (*FOR_PROGRAMS, "raft.node.events") and own in self.CLASSES
         return name in ROOTS or is_seen or module in self.MODULES and not own.startswith("_")
 
 
@@ -171,11 +175,13 @@ def heads(features: Features | None, board: Target) -> dict[str, list[str]]:
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof
-        modules += ["raft.guarded"] * ("machine" in features.parts and not board.is_client)
+        modules += ["raft.app.data.guarded"] * ("machine" in features.parts and not board.is_client)
         modules += [SHARING] * ("lock" in features.timing) + [PACER] * bool(features.timing)
         modules += [INTERVAL] * ("every_s" in features.timing)
-        modules += ["raft.catalog"] * ("page_catalog" in features.attributes)
-        found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
+        modules += ["raft.remote.catalog"] * ("page_catalog" in features.attributes)
+        found[PROGRAM] = list(
+            dict.fromkeys([PROGRAM, *modules, *["raft.app.data.client"] * features.asks])
+        )
     return found
 
 
@@ -184,7 +190,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     used = features or Features()
     namesakes = dict(NAMESAKES)
     if "client" not in used.attributes:  # The app has no client then, whatever methods it names.
-        namesakes["raft.client:Client.*"] = (OUTSIDE,)
+        namesakes["raft.app.data.client:Client.*"] = (OUTSIDE,)
     imports = {module: names for module, names in used.imports if module != "raft"}
     if features:
         imports[PROGRAM] = (*imports.get(PROGRAM, ()), "Node")
@@ -207,7 +213,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     known |= {"IS_CLIENT": board.is_client, "USES_TLS": board.uses_tls}
     known |= {"MAY_LEASE": board.uses_lease, "MAY_SET_CLOCK": board.sets_cpu_mhz}
     roots = CLIENT_ROOTS if board.is_client else ROOTS
-    readable = (*READABLE, *["raft.fsm.machines"] * ("machine" in used.attributes))
+    readable = (*READABLE, *["raft.state.machines"] * ("machine" in used.attributes))
     linked = linker.link(
         [FIRMWARE], heads(features, board), roots, Public(), namesakes, readable, EXPORTS, known,
         seldom=SELDOM, outside=outside, joining=JOINING, at_start=AT_START, freed=FREED,
@@ -223,7 +229,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
         short = "".join(f".{flat(name).rpartition('.')[2]}" for name in present) + "."
         sources[START] = sources[START].replace(table, short)
     if not board.is_client:
-        sources["raft.server.texts"] = TEXTS.format(texts=refusals)
+        sources["raft.node.server.texts"] = TEXTS.format(texts=refusals)
     if features:
         # In place of raft/__init__.py, which would take heap
         sources[PROGRAM] += "__import__('raft').Node = Node\n"

@@ -14,10 +14,11 @@ from host_tools.folders import FIRMWARE
 from host_tools.raftlib import loader
 from host_tools.toolchain import linker
 
+# Each comes before the package that contains it.
 SUBPACKAGES = [
-    f"{package}.{file.parent.name}"
-    for package in ("raft", "board")
-    for file in FIRMWARE.glob(f"{package}/*/__init__.py")
+    ".".join(file.parent.relative_to(FIRMWARE).parts)
+    for pattern in ("raft/*/*", "raft/*", "board/*")
+    for file in FIRMWARE.glob(f"{pattern}/__init__.py")
 ]
 # `from raft import *` must not hide these, and no other module of the firmware may have the name.
 _TAKEN = {*vars(builtins), *sys.stdlib_module_names, *(f.stem for f in FIRMWARE.glob("*/**/*.py"))}

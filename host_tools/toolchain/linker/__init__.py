@@ -17,7 +17,7 @@ Rules for firmware code:
   heap and are dropped. A new module of raft/ goes into firmware/package.json. When you move one,
   also search the tables of raft/loader.py and toolchain/firmware/ for its name.
 - Import types under `if TYPE_CHECKING:` and quote them; the linker drops both. Shared aliases are
-  in raft/_hints.pyi.
+  in raft/_hints.pyi, and the protocols of nodes in each package's `__init__.py`.
 - MicroPython runs scheduled callbacks at jumps. After mpy/peephole.py has shortened the bytecode,
   one may therefore run between any two instructions.
 - Import firmware modules with `from`, and don't assign to their attributes.

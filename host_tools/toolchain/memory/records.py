@@ -101,7 +101,7 @@ def _longest_value(setting: Call) -> int:
 
 
 def _pages(declarations: Sequence[Call]) -> Iterator[int]:
-    """Their sizes, as firmware/raft/settings/publish.py fills them."""
+    """Their sizes, as firmware/raft/app/settings/publish.py fills them."""
     page = 0
     for call in declarations:
         fields = [value for name, value in call.arguments.items() if name != "measure"]

@@ -7,7 +7,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from types import ModuleType
 
-    from raft.settings.reading import Reading
+    from raft.app.settings.reading import Reading
 
 PERIOD_MS = 1000
 KEY = "samples"  # among the chip's alarms
@@ -17,7 +17,7 @@ def feed(chip: Chip, module_of: "Callable[[str], ModuleType]") -> None:
     """From now on the circuit's samples replace those that the app takes of the same readings."""
     if KEY in chip.alarms or chip is not chip.circuit.chip:  # The next start calls this again.
         return
-    samples, reading_type = chip.circuit.samples, module_of("raft.settings.reading").Reading
+    samples, reading_type = chip.circuit.samples, module_of("raft.app.settings.reading").Reading
     report = reading_type.report
 
     def report_unless_set(reading: "Reading", value: "float | None") -> None:

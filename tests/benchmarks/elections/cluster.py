@@ -66,7 +66,7 @@ class Server:
         if self._cluster.conditions.stall_ms:
             self._stall_later()
 
-    # Its tasks, as those of `raft.node.Node`
+    # Its tasks, as those of `raft.node.node.Node`
 
     def hear(self, m: Message) -> None:
         """A message arrives."""

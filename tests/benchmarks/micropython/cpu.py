@@ -13,8 +13,8 @@ import struct
 import time
 
 from raft.consensus.state import ENTRY_ROOM, LEADER
-from raft.node import Node
-from raft.report.events import Events
+from raft.node.events import Events
+from raft.node.node import Node
 from raft.storage.sector import SECTOR_BYTES
 from raft.wire import messages
 from raft.wire.cipher import BLOCK_BYTES, hide, reveal

@@ -20,7 +20,7 @@ FAULTS = {
         "await super().take()",
         "await super().take(); guard._timer.init(period=TIMER_MS, callback=guard._on_timer)",
     ),
-    "heap_used": ("raft/api/runner.py", "return runner.discard(self)", "return"),
+    "heap_used": ("raft/app/runner.py", "return runner.discard(self)", "return"),
 }
 
 

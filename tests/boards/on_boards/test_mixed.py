@@ -33,7 +33,7 @@ def heedless(tmp_path: Path) -> Path:
     copy = tmp_path / "heedless"
     for name in "firmware", "host_tools":
         shutil.copytree(PROJECT / name, copy / name)
-    file, check = copy / "firmware/raft/capacity/review.py", "if room < kv.max_bytes:"
+    file, check = copy / "firmware/raft/node/capacity/review.py", "if room < kv.max_bytes:"
     assert check in file.read_text()
     file.write_text(file.read_text().replace(check, "if False:"))
     return copy

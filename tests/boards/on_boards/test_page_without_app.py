@@ -9,7 +9,7 @@ from selenium.webdriver import Keys
 
 from host_tools.config.free_ports import free_port
 from host_tools.folders import FIRMWARE
-from raft.locks.hold_format import APP_S, OWNER_S
+from raft.app.locks.hold_format import APP_S, OWNER_S
 from tests.boards.board import PROMPT, level
 from tests.boards.page import PASSWORD, released, save_app_and_password, serving
 from tests.boards.several_boards import Desk

@@ -12,8 +12,8 @@ from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.ops.deploy.route import Options
 from host_tools.toolchain import building
-from raft.kv import SLACK_BYTES
 from raft.limits import SNAPSHOT_BYTES
+from raft.state.kv import SLACK_BYTES
 from tests.boards import callers, deployed
 from tests.boards.apps import running
 from tests.boards.apps.running import BOARD, NODE

@@ -1,4 +1,4 @@
-"""An exhaustive search of foundings, with the shipped core and the shipped `raft.founding`.
+"""An exhaustive search of foundings, with the shipped core and the shipped `raft.node.founding`.
 
 A step is a restart, an erasure, a reply to a hello, or a whole term. A term has one candidate and
 any set of peers that it can reach. It may be cut short after each round of messages, and may change

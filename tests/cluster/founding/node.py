@@ -6,8 +6,8 @@ from typing import NamedTuple
 from raft import config
 from raft.consensus.memory_log import MemoryLog
 from raft.consensus.raft import Raft
-from raft.founding import first_id, meeting, voting
-from raft.founding.claims import MAX_ID, claim_in, is_familiar, own_claim, packed_claim
+from raft.node.founding import first_id, meeting, voting
+from raft.node.founding.claims import MAX_ID, claim_in, is_familiar, own_claim, packed_claim
 
 ID_GAP = 100  # between first ids, so that a renewed id differs from all others
 
@@ -42,7 +42,7 @@ class State(NamedTuple):
 
 
 class Node:
-    """It has those parts of `raft.node.Node` that the founding uses."""
+    """It has those parts of `raft.node.node.Node` that the founding uses."""
 
     about = ()
     now = 0  # No time passes in the search: of three nodes, a leader and its peer are a majority.

@@ -5,8 +5,8 @@ from functools import cache
 from itertools import combinations, permutations
 from typing import NamedTuple
 
-from raft.founding.claims import LATE, VOTING
 from raft.members import Members
+from raft.node.founding.claims import LATE, VOTING
 from raft.wire.messages import CONFIG
 from tests.cluster.founding import steps
 from tests.cluster.founding.node import Node, Project, State, started

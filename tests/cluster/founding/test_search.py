@@ -2,7 +2,7 @@
 
 import pytest
 
-from raft.founding import adoption, voting
+from raft.node.founding import adoption, voting
 from tests.cluster.founding.search import NO_LEADER, QUICK, SECOND_CLUSTER, Bounds, search
 
 LONE_FOUNDER = Bounds(2, founders=1, elections=2, erasures=1, changes=1)

@@ -3,7 +3,7 @@
 import pytest
 
 from raft.consensus.doubt import Recovery
-from raft.founding import adoption, meeting
+from raft.node.founding import adoption, meeting
 from tests.cluster.founding.search import LOST_WRITE, NO_LEADER, Broken
 from tests.cluster.founding.walk import NO_VOTE, SIZES, Walk, walks
 from tests.cluster.mutants.persistence import TrustWithoutAskingTheOthers

@@ -12,8 +12,8 @@ from itertools import permutations
 from random import Random
 
 from raft.consensus.rpc import COMMAND, MAX_NUMBER
-from raft.founding.claims import LATE, own_claim
-from raft.founding.voting import MET, no_vote
+from raft.node.founding.claims import LATE, own_claim
+from raft.node.founding.voting import MET, no_vote
 from raft.refusals import Refused
 from raft.storage.sector import VOTE_UNKNOWN
 from tests.cluster.founding.node import Node, Project, State, started
@@ -51,7 +51,7 @@ class Walk:
 
     seen: counts the situations that it has reached. lost: nodes that have yet to recover.
     off: founders that have yet to start. excused: founders that may join without a vote although
-    they have lost nothing, for one of the reasons that raft/founding/adoption.py states.
+    they have lost nothing, for one of the reasons that raft/node/founding/adoption.py states.
     """
 
     def __init__(self, size, seed):

@@ -16,8 +16,8 @@ import sys
 
 from raft import requests
 from raft.consensus.state import LEADER
-from raft.fsm import sessions
 from raft.refusals import Refused
+from raft.state import sessions
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,

@@ -5,7 +5,7 @@ from tests.cluster.simulator import Plan
 
 PORTABLE = True
 SLOW = True
-LINKED = False  # a simulated board changes globals of raft.runtime.wiring
+LINKED = False  # a simulated board changes globals of raft.node.wiring
 
 # RPCs that the course allows three nodes: for an election; for so many entries; in idle seconds
 MOST_TO_ELECT = 30

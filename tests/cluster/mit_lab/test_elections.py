@@ -7,7 +7,7 @@ SLOW_TESTS = (
     "test_re_election_3a",
     "test_many_elections_3a",
 )
-LINKED = False  # a simulated board changes globals of raft.runtime.wiring
+LINKED = False  # a simulated board changes globals of raft.node.wiring
 
 ROUNDS = 9  # of ManyElections
 

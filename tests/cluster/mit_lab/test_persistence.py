@@ -8,7 +8,7 @@ from tests.cluster.mit_lab.lab import ELECTION_MS, Lab, of_many
 PORTABLE = True
 SLOW = True
 NEWEST = False  # it takes long
-LINKED = False  # a simulated board changes globals of raft.runtime.wiring
+LINKED = False  # a simulated board changes globals of raft.node.wiring
 TIMEOUT_S = 240
 
 QUORUM = 3  # of five

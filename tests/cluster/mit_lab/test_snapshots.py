@@ -12,7 +12,7 @@ from tests.cluster.simulator import Plan
 PORTABLE = True
 SLOW = True
 NEWEST = False  # it takes long
-LINKED = False  # a simulated board changes globals of raft.runtime.wiring
+LINKED = False  # a simulated board changes globals of raft.node.wiring
 TIMEOUT_S = 240
 
 VALUE_BYTES = 300

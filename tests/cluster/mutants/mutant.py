@@ -12,7 +12,7 @@ from raft.consensus.raft import Raft
 from raft.consensus.reads import Leases, ReadQueue, ReadRequests
 from raft.consensus.snapshots import Snapshots
 from raft.consensus.transfer import Transfer
-from raft.runtime import wiring
+from raft.node import wiring
 from tests.cluster.simulator import World
 
 STEPS = 3000  # of one seed
@@ -69,7 +69,7 @@ class Mutant:
 
     @property
     def parts(self) -> dict[str, type]:
-        """What of a node is to be exchanged, by its name in `raft.runtime.wiring`."""
+        """What of a node is to be exchanged, by its name in `raft.node.wiring`."""
         if self.core:
             return {"Raft": self.core}
         real = [

@@ -19,7 +19,7 @@ def main() -> None:
     def apply_and_err() -> None:
         """Not earlier: faults are applied before anything of the node is imported."""
         apply()
-        from raft.runtime import wiring
+        from raft.node import wiring
         from tests.cluster.mutants.named import mistake
 
         for name, part in mistake(os.environ["RAFT_MUTANT"]).parts.items():

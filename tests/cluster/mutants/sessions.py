@@ -4,7 +4,7 @@ import struct
 
 from raft.consensus.leader import Leading
 from raft.consensus.raft import Raft
-from raft.fsm.sessions import HEADER_BYTES, STAMP_BYTES, Sessions, is_distinct
+from raft.state.sessions import HEADER_BYTES, STAMP_BYTES, Sessions, is_distinct
 from tests.cluster.mutants.mutant import Mutant
 
 

@@ -4,7 +4,7 @@ from typing import Any
 
 from raft.consensus.raft import Raft
 from raft.consensus.snapshots import Snapshots
-from raft.fsm.sessions import CLOCK_BYTES, Sessions
+from raft.state.sessions import CLOCK_BYTES, Sessions
 from raft.storage.ring import Snapshot
 from raft.wire.messages import APPEND_REPLY, SNAPSHOT_REPLY, Message
 from tests.cluster.mutants.mutant import Mutant

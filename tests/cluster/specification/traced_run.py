@@ -34,7 +34,7 @@ def new_file(folder: str) -> str:
 
 def record_to(path: str) -> None:
     """From its opening on, whatever node there is in this process."""
-    from raft.node import Node
+    from raft.node.node import Node
     from tests.cluster.specification.tracing import Tracer
 
     opened = Node.open

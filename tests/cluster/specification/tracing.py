@@ -7,8 +7,8 @@ calls that had no effect.
 
 from binascii import crc32
 
-from raft.capacity.causes import TICK
 from raft.members import Members
+from raft.node.capacity.causes import TICK
 from raft.storage.ring import Compacted
 from raft.wire.messages import APPEND, CONFIG, SNAPSHOT, Message
 

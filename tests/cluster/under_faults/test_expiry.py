@@ -3,8 +3,8 @@
 import pytest
 
 from raft import requests
-from raft.fsm.expiry import Expiry
-from raft.server import reaper
+from raft.node.server import reaper
+from raft.state.expiry import Expiry
 from tests.cluster import simulator
 from tests.cluster.calm import calm, until
 from tests.cluster.clients import OPEN, PUT

@@ -20,7 +20,7 @@ class Clock:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.ms = 1000
-        for module in "raft.node", "raft.runtime.wiring":
+        for module in "raft.node.node", "raft.node.wiring":
             monkeypatch.setattr(f"{module}.ticks_ms", lambda: self.ms)
 
 

@@ -16,7 +16,7 @@ SLOW_TESTS = (
     "test_the_shipped_code_goes_through_each_script_and_heals",
     "test_a_script_of_all_that_a_seed_has_decided_does_the_same",
 )
-LINKED = False  # a simulated board changes globals of raft.runtime.wiring
+LINKED = False  # a simulated board changes globals of raft.node.wiring
 TIMEOUT_S = 900
 
 SCRIPTS = __file__.rsplit("/", 2)[0] + "/scripts"

@@ -13,7 +13,7 @@ from tests.support import sample
 PORTABLE = True
 SLOW = True
 NEWEST = False  # it takes long
-LINKED = False  # a simulated board changes globals of raft.runtime.wiring
+LINKED = False  # a simulated board changes globals of raft.node.wiring
 TIMEOUT_S = 900
 
 IS_CPYTHON = sys.implementation.name == "cpython"

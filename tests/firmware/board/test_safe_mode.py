@@ -293,7 +293,7 @@ def test_safe_mode_switches_the_radio_off_and_says_why() -> None:
 def test_after_ctrl_c_a_thread_that_waits_for_the_network_is_brought_to_its_end() -> None:
     if sys.platform == "webassembly":  # it has no threads
         return
-    from raft.api import worker
+    from raft.app import worker
 
     network = stand_in("network")
     network.WLAN().active(True)

@@ -7,8 +7,8 @@ import pytest
 
 from board.app import scale
 from board.record import SUPERVISED
-from raft.schedules import pacer
-from raft.settings import reading
+from raft.app.schedules import pacer
+from raft.app.settings import reading
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,7 @@ stand_in("network")
 from board.serial import usb  # noqa: E402
 from board.supervision import failure, safe_mode, tasks, watchdog  # noqa: E402
 from raft import program  # noqa: E402
-from raft.api import runner  # noqa: E402
+from raft.app import runner  # noqa: E402
 
 PATIENCE_MS = 10000
 SHIPPED_MS = runner.PAUSE_MS, tasks.PAUSE_MS, tasks.STEP_MS

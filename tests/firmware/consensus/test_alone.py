@@ -75,7 +75,7 @@ def test_each_rule_and_point_names_functions_that_exist() -> None:
             match = re.fullmatch(r" `(\w+)\.py: (\w+)\.(\w+)` ?", place)
             assert match, rule
             file, owner, function = match.groups()
-            module = "raft.node" if file == "node" else f"raft.consensus.{file}"
+            module = "raft.node.node" if file == "node" else f"raft.consensus.{file}"
             found = getattr(importlib.import_module(module), owner)
             assert found.__module__ == module and function in vars(found), place
 

@@ -3,7 +3,7 @@
 from host_tools.scenarios.entries import snapshot_of
 from raft.consensus.progress import REPLICATE
 from raft.consensus.state import HEARTBEAT_MS, LEADER
-from raft.fsm.sessions import OPEN, Sessions, command, entry
+from raft.state.sessions import OPEN, Sessions, command, entry
 from raft.storage.ring import Compacted
 from raft.wire.messages import (
     APPEND,

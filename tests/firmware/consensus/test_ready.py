@@ -1,8 +1,8 @@
 """What the core hands to its driver, and in which order; what it refuses."""
 
 from raft.consensus.core import Busy, NotLeader, TooLong
-from raft.fsm.sessions import command, entry
 from raft.limits import UNCOMMITTED_BYTES
+from raft.state.sessions import command, entry
 from raft.storage.ring import RESERVE
 from raft.wire.messages import (
     APPEND,

@@ -2,8 +2,8 @@
 
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.state import HEARTBEAT_MS, LEADER
-from raft.fsm.sessions import OPEN, Sessions, command, entry
 from raft.members import founders
+from raft.state.sessions import OPEN, Sessions, command, entry
 from raft.wire.messages import (
     APPEND_REPLY,
     COMMAND,

@@ -1,6 +1,6 @@
 """One board's clock, with ticks and a store that the test controls."""
 
-from raft.daytime import clock, sntp, sntp_query, timekeeper
+from raft.app.daytime import clock, sntp, sntp_query, timekeeper
 
 START = 1_800_000_000
 HOUR, DAY = 3600, 86400

@@ -2,9 +2,9 @@
 
 import pytest
 
-from raft.daytime import clock
-from raft.daytime.clock import ASKED, CONFIRMED, OFFERED, packed
-from raft.daytime.readings import seconds_of, settle
+from raft.app.daytime import clock
+from raft.app.daytime.clock import ASKED, CONFIRMED, OFFERED, packed
+from raft.app.daytime.readings import seconds_of, settle
 from tests.firmware.daytime.bench import START, Bench
 
 

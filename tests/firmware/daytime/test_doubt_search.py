@@ -9,8 +9,8 @@ from itertools import takewhile
 
 import pytest
 
-from raft.daytime.readings import settle
-from raft.daytime.timekeeper import CHIP, OWNER, STOPPED
+from raft.app.daytime.readings import settle
+from raft.app.daytime.timekeeper import CHIP, OWNER, STOPPED
 from tests.firmware.daytime.bench import DAY, HOUR, Bench
 
 JUMP_S = 180

@@ -6,7 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from raft.daytime import sntp, sntp_query
+from raft.app.daytime import sntp, sntp_query
 from tests.firmware.daytime.bench import START, Bench, finish
 from tests.firmware.daytime.test_clock import play
 

@@ -1,7 +1,7 @@
 """Timetables under each interpreter. tests/host_tools/config/test_timezones.py has all zones."""
 
-from raft.daytime.spelling import parse
-from raft.daytime.timetable import local_time, next_time
+from raft.app.daytime.spelling import parse
+from raft.app.daytime.timetable import local_time, next_time
 from tests.support.asserts import raises
 
 PORTABLE = True

@@ -1,6 +1,6 @@
 """A node's record of its founding survives in the flash; portable."""
 
-from raft.founding.claims import FRESH, UNMARKED, claim_in, record_of
+from raft.node.founding.claims import FRESH, UNMARKED, claim_in, record_of
 from raft.storage.store import Store
 from tests.support.flash import RamFlash
 

@@ -8,9 +8,9 @@ from types import SimpleNamespace
 import pytest
 
 from raft import interpreter, requests
-from raft.kv import KeyValue
-from raft.locks import hold_format
-from raft.values.padded import fields_in, padded
+from raft.app.locks import hold_format
+from raft.state.kv import KeyValue
+from raft.state.padded import fields_in, padded
 
 FULL, OUTAGE = requests.NotCommitted("the store is full"), requests.outage("no leader")
 MAX_TURNS = 2000  # of the event loop, in which no time passes
@@ -120,7 +120,9 @@ class Node:
 
     def become_client(self):
         for name, module in list(sys.modules.items()):
-            if name.startswith(("raft.locks.", "raft.schedules.")) and "IS_CLIENT" in vars(module):
+            if name.startswith(("raft.app.locks.", "raft.app.schedules.")) and "IS_CLIENT" in vars(
+                module
+            ):
                 self._patch(module, "IS_CLIENT", True)
         self.local = self.sessions = self.compaction = self.capacities = None
 

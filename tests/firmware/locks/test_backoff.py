@@ -1,11 +1,11 @@
-"""The pauses of a job that has failed, as raft/locks/backoff.py describes them."""
+"""The pauses of a job that has failed, as raft/app/locks/backoff.py describes them."""
 
 from types import SimpleNamespace
 
 import pytest
 
-from raft.locks import backoff
-from raft.locks.job import Job
+from raft.app.locks import backoff
+from raft.app.locks.job import Job
 from tests.firmware.locks.bench import assert_has, having
 
 

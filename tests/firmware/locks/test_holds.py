@@ -2,9 +2,9 @@
 
 import pytest
 
-from raft.locks.hold_format import FOR_EVER_S
-from raft.locks.holds import rest_after_overrun
-from raft.locks.job import Job, job_of
+from raft.app.locks.hold_format import FOR_EVER_S
+from raft.app.locks.holds import rest_after_overrun
+from raft.app.locks.job import Job, job_of
 from tests.firmware.locks.bench import having, hold_value
 
 

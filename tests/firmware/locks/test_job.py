@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from raft.app.locks.job import CHANGE_MS, GiveWay, Job, hold, job_of
+from raft.app.locks.locking import HELD, LOST
 from raft.consensus.rpc import MAX_NUMBER
-from raft.locks.job import CHANGE_MS, GiveWay, Job, hold, job_of
-from raft.locks.locking import HELD, LOST
 from tests.firmware.locks.bench import Output, assert_has, having, hold_value
 
 

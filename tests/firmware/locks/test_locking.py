@@ -6,9 +6,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from raft.locks.job import Job
-from raft.locks.locking import WAITING, LockLost, Taking
-from raft.values.counters import holder_in
+from raft.app.locks.job import Job
+from raft.app.locks.locking import WAITING, LockLost, Taking
+from raft.state.counters import holder_in
 from tests.firmware.locks.bench import FULL, OUTAGE, assert_has, having
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from raft.locks.job import Job
-from raft.locks.turns import note_holder, wait
+from raft.app.locks.job import Job
+from raft.app.locks.turns import note_holder, wait
 from tests.firmware.locks.bench import having
 
 

@@ -2,10 +2,10 @@
 
 from unittest.mock import patch
 
+from raft.app.locks.job import Job
+from raft.app.schedules.declare import declare
+from raft.app.schedules.ledger import Record
 from raft.interpreter import sleep_ms
-from raft.locks.job import Job
-from raft.schedules.declare import declare
-from raft.schedules.ledger import Record
 from tests.firmware.locks.bench import having
 
 DEFAULTS = {

@@ -11,14 +11,14 @@ from collections import Counter, namedtuple
 from functools import cache
 from types import SimpleNamespace
 
-from raft.locks.hold_format import APP_S, FOR_EVER_S, NO_HOLDS, OWNER_S, STOP
-from raft.schedules import control
-from raft.schedules.daily import Daily
-from raft.schedules.decision import START, WAIT, decide, is_own
-from raft.schedules.due import TOO_SOON
-from raft.schedules.interval import Interval
-from raft.schedules.ledger import NO_MEMORY, Record
-from raft.schedules.view import View
+from raft.app.job_control import control
+from raft.app.locks.hold_format import APP_S, FOR_EVER_S, NO_HOLDS, OWNER_S, STOP
+from raft.app.schedules.daily import Daily
+from raft.app.schedules.decision import START, WAIT, decide, is_own
+from raft.app.schedules.due import TOO_SOON
+from raft.app.schedules.interval import Interval
+from raft.app.schedules.ledger import NO_MEMORY, Record
+from raft.app.schedules.view import View
 
 HOUR, DAY = 3600, 86400
 MIDNIGHT = 20833 * DAY

@@ -2,10 +2,10 @@
 
 import pytest
 
-from raft.locks.hold_format import FOR_EVER_S
+from raft.app.job_control.controller import Control
+from raft.app.locks.hold_format import FOR_EVER_S
+from raft.app.schedules.ledger import FOREIGN, Record
 from raft.requests import NotCommitted
-from raft.schedules.controller import Control
-from raft.schedules.ledger import FOREIGN, Record
 from tests.firmware.locks.bench import FULL, OUTAGE, assert_has, having, hold_value
 from tests.firmware.schedules.bench import record_of
 

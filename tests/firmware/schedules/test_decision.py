@@ -6,13 +6,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from raft.locks.hold_format import FOR_EVER_S
-from raft.schedules.daily import Daily
-from raft.schedules.decision import IDLE, START, WAIT, decide
-from raft.schedules.interval import Interval
-from raft.schedules.ledger import LAST, NO_MEMORY, Record
-from raft.schedules.sharing import INTERRUPTED_S, waited_s
-from raft.schedules.view import View
+from raft.app.locks.hold_format import FOR_EVER_S
+from raft.app.schedules.daily import Daily
+from raft.app.schedules.decision import IDLE, START, WAIT, decide
+from raft.app.schedules.interval import Interval
+from raft.app.schedules.ledger import LAST, NO_MEMORY, Record
+from raft.app.schedules.sharing import INTERRUPTED_S, waited_s
+from raft.app.schedules.view import View
 
 HOUR, DAY = 3600, 86400
 SIX = 1_800_079_200  # a Saturday, 06:00 UTC
@@ -212,7 +212,7 @@ def test_a_jump_counts_until_it_is_stored_or_a_run_follows(event):
 
 
 def test_an_idle_schedule_loads_no_further_code(monkeypatch):
-    monkeypatch.setitem(sys.modules, "raft.schedules.due", None)
+    monkeypatch.setitem(sys.modules, "raft.app.schedules.due", None)
     timing, record = Daily(HOUR, 0, None), record_of(next_due=SIX, memory=[1, 1, 0, 0, 0, 0])
     timing.configure(("6:00", None))
 

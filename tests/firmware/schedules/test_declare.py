@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from raft.daytime import clock
+from raft.app.daytime import clock
 from tests.firmware.schedules.bench import declared
 
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from raft.schedules import transitions
-from raft.schedules.control import USUAL_REASONS, runs
-from raft.schedules.history import SIZE
-from raft.schedules.ledger import ALL_DONE_S
+from raft.app.job_control.control import USUAL_REASONS, runs
+from raft.app.schedules import transitions
+from raft.app.schedules.history import SIZE
+from raft.app.schedules.ledger import ALL_DONE_S
 from tests.firmware.schedules.bench import leading, record_of, run_of
 
 UTC = 1_800_000_000

@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from raft.schedules.leads import Leads
-from raft.schedules.replay import Replay
-from raft.schedules.run import ENDED, REPLAYING
+from raft.app.schedules.leads import Leads
+from raft.app.schedules.replay import Replay
+from raft.app.schedules.run import ENDED, REPLAYING
 
 PINS = "abc"
 

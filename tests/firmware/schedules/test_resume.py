@@ -5,11 +5,11 @@ import json
 
 import pytest
 
-from raft.locks.job import GiveWay
-from raft.locks.locking import LockLost
-from raft.schedules.ledger import ALL_DONE_S
-from raft.schedules.losses import SHORT
-from raft.schedules.replay import replay_of
+from raft.app.locks.job import GiveWay
+from raft.app.locks.locking import LockLost
+from raft.app.schedules.ledger import ALL_DONE_S
+from raft.app.schedules.losses import SHORT
+from raft.app.schedules.replay import replay_of
 from tests.firmware.locks.bench import FULL, Output, assert_has, having
 from tests.firmware.schedules.bench import leading, run_of
 

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from raft.locks.job import Job
-from raft.locks.locking import LockLost
-from raft.schedules.run import MAX_STOPS
+from raft.app.locks.job import Job
+from raft.app.locks.locking import LockLost
+from raft.app.schedules.run import MAX_STOPS
 from tests.firmware.locks.bench import Output, assert_has, having
 from tests.firmware.schedules.bench import held, leading, record_of, run_of
 

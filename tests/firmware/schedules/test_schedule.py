@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from raft.daytime import clock
-from raft.schedules.control import runs
-from raft.schedules.ledger import LAST, Record
+from raft.app.daytime import clock
+from raft.app.job_control.control import runs
+from raft.app.schedules.ledger import LAST, Record
 from tests.firmware.locks.bench import OUTAGE, Output, assert_has, having, hold_value
 from tests.firmware.schedules.bench import declared, held, leading, paced_step, record_of, run_of
 

@@ -2,8 +2,9 @@
 
 import pytest
 
-from raft.schedules import control, due
-from raft.schedules.daily import Daily
+from raft.app.job_control import control
+from raft.app.schedules import due
+from raft.app.schedules.daily import Daily
 from tests.firmware.schedules.search import DAILY, INTERVALS, search
 
 OUTCOMES = {"running", "done", "cut", "skipped", "stopped", "waiting"}

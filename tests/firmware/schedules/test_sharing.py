@@ -2,8 +2,8 @@
 
 import pytest
 
-from raft.locks.locking import LockLost
-from raft.schedules.daily import Daily
+from raft.app.locks.locking import LockLost
+from raft.app.schedules.daily import Daily
 from tests.firmware.locks.bench import Output, having, holds_of
 from tests.firmware.schedules.bench import declared, held, leading, record_of
 

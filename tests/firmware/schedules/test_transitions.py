@@ -2,8 +2,8 @@
 
 import pytest
 
-from raft.schedules.control import runs
-from raft.schedules.transitions import announce, finish_run, report, start_run
+from raft.app.job_control.control import runs
+from raft.app.schedules.transitions import announce, finish_run, report, start_run
 from tests.firmware.locks.bench import hold_value
 from tests.firmware.schedules.bench import leading, record_of, run_of
 

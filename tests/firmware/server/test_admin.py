@@ -1,10 +1,10 @@
 """Orders of clients: changes of members and leader."""
 
-from raft.capacity.table import announcement
 from raft.consensus.core import Busy, NotLeader, Refused
 from raft.consensus.state import HEARTBEAT_MS, LEADER, OTHERS_BEATS
 from raft.members import LEARNER, MAX_MEMBERS, STANDBY, VOTER, founders, record
-from raft.server.admin import (
+from raft.node.capacity.table import announcement
+from raft.node.server.admin import (
     ADD,
     PROMOTE,
     RECOVER,

@@ -2,13 +2,13 @@
 
 import pytest
 
-from raft.capacity import table as capacity
 from raft.consensus.core import Busy
-from raft.fsm import sessions
-from raft.fsm.sessions import MAX_SESSIONS, RETRIES_S, SESSION_S, SMALL_SESSIONS
-from raft.kv import TABLE
 from raft.members import LEARNER, record
-from raft.server import admin
+from raft.node.capacity import table as capacity
+from raft.node.server import admin
+from raft.state import sessions
+from raft.state.kv import TABLE
+from raft.state.sessions import MAX_SESSIONS, RETRIES_S, SESSION_S, SMALL_SESSIONS
 from raft.wire.messages import COMMAND, ENTRIES_BYTES, ENTRY_HEADER_BYTES
 from tests.support.solo import Chip, Solo, found, put
 

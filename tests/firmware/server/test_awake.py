@@ -5,8 +5,8 @@ import itertools
 
 import pytest
 
-import raft.node
-from raft.runtime import pacing, wiring
+import raft.node.node
+from raft.node import pacing, wiring
 from raft.wire import messages
 from tests.firmware.consensus.nodes import letter
 from tests.support.events import Calls
@@ -76,7 +76,7 @@ def test_it_goes_to_sleep_when_nobody_has_asked_for_a_while(node, slept, monkeyp
 
 
 def test_it_goes_to_sleep_in_time_however_long_a_turn_takes(node, slept, monkeypatch) -> None:
-    monkeypatch.setattr(raft.node, "AWAKE_TURNS", 1 << 30)
+    monkeypatch.setattr(raft.node.node, "AWAKE_TURNS", 1 << 30)
     node._hear_clients()
 
     for _ in range(20):  # on a busy machine the time may be over before the node's next turn
@@ -144,7 +144,7 @@ def test_the_collector_has_its_turns_and_is_told_whether_anybody_waits(waits, mo
 
 
 def stop_clock(monkeypatch):
-    for module in raft.node, pacing, wiring:
+    for module in raft.node.node, pacing, wiring:
         monkeypatch.setattr(module, "ticks_ms", lambda: 0)
 
 
@@ -152,7 +152,7 @@ def of_three():
     """Node 1, which hears only what is put into its inbox."""
     nodes = {str(i): {"host": "127.0.0.1", "port": 0, "client_port": 0} for i in (1, 2, 3)}
     config = {"id": 1, "cluster": "bench", "keys": [SECRET], "nodes": nodes}
-    node = raft.node.Node(config, events=Calls())
+    node = raft.node.node.Node(config, events=Calls())
     node.open(Chip())
     offline(node)
     return node

@@ -1,10 +1,10 @@
 """Equal states have equal checksums, and others don't."""
 
-from raft.kv import KeyValue
-from raft.report.store_fields import store_fields
-from raft.values.blobs import of_extent
-from raft.values.summaries import are_compared, summary
-from raft.verdict import judge
+from raft.health.summaries import are_compared, summary
+from raft.health.verdict import judge
+from raft.node.report.store_fields import store_fields
+from raft.state.blobs import of_extent
+from raft.state.kv import KeyValue
 
 PORTABLE = True
 

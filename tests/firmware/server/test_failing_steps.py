@@ -6,9 +6,9 @@ something is told, and out of what should never raise.
 
 import asyncio
 
-from raft.fsm.sessions import OPEN, entry
-from raft.report.events import Events
-from raft.server.service import MAX_MEMORY_ERRORS
+from raft.node.events import Events
+from raft.node.server.service import MAX_MEMORY_ERRORS
+from raft.state.sessions import OPEN, entry
 from raft.wire.messages import COMMAND, WRITE
 from raft.wire.udp import Endpoint, resolve
 from tests.support.asserts import raises

@@ -5,10 +5,10 @@ import sys
 import pytest
 
 from raft.limits import MIN_STATUS_BYTES, RESUME_STATUS_BYTES, SHORT_BYTES, STATUS_BYTES
-from raft.runtime.wiring import DEFER_MS
-from raft.server import memory
-from raft.server.request import Request
-from raft.server.service import SHORTAGE_MS
+from raft.node.server import memory
+from raft.node.server.request import Request
+from raft.node.server.service import SHORTAGE_MS
+from raft.node.wiring import DEFER_MS
 from raft.wire.messages import BUSY, MEMBERS, OK
 from tests.support.flash import RamFlash
 from tests.support.solo import SECTORS, Solo
@@ -50,7 +50,7 @@ def test_work_is_deferred_only_for_the_start_of_each_shortage(node, monkeypatch)
 @pytest.mark.parametrize("left, reply", [(MIN_STATUS_BYTES, OK), (MIN_STATUS_BYTES - 1, BUSY)])
 def test_a_report_waits_until_a_shortage_ends_or_proves_to_last(node, monkeypatch, left, reply):
     monkeypatch.setattr(memory, "SMALL_HEAP", True)
-    monkeypatch.delitem(sys.modules, "raft.report.peer_fields", raising=False)
+    monkeypatch.delitem(sys.modules, "raft.node.report.peer_fields", raising=False)
 
     def replies(at_ms, free):
         monkeypatch.setattr(memory, "free_heap", lambda: free)
@@ -69,7 +69,7 @@ def test_a_report_waits_until_a_shortage_ends_or_proves_to_last(node, monkeypatc
 @pytest.mark.parametrize("lacking", [0, 1])
 def test_kept_status_code_gives_way_if_the_heap_has_filled_beside_it(node, monkeypatch, lacking):
     kept = []
-    monkeypatch.setitem(sys.modules, "raft.report.peer_fields", None)
+    monkeypatch.setitem(sys.modules, "raft.node.report.peer_fields", None)
     monkeypatch.setattr(memory, "SMALL_HEAP", True)
     monkeypatch.setattr(memory, "free_heap", lambda: RESUME_STATUS_BYTES - lacking)
     monkeypatch.setattr(memory, "keep_status_code", kept.append)

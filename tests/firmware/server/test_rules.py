@@ -1,6 +1,6 @@
 """A node that breaks a rule of Raft stops before it writes or sends anything more."""
 
-from raft.fsm.sessions import OPEN, entry
+from raft.state.sessions import OPEN, entry
 from raft.wire.messages import COMMAND
 from tests.support.failing_node import Told, close, node_that_leads
 

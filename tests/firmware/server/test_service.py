@@ -2,9 +2,9 @@
 
 from raft import requests
 from raft.consensus.notices import STREAM
-from raft.fsm import sessions
-from raft.node import Node
+from raft.node.node import Node
 from raft.refusals import Refused
+from raft.state import sessions
 from raft.wire import access
 from raft.wire.client_codec import Caller
 from raft.wire.messages import (

@@ -3,10 +3,10 @@
 import json
 
 from raft import members
+from raft.health.summaries import add_page, is_complete, next_request
 from raft.members import MAX_MEMBERS
-from raft.report import member_states, pages, status
-from raft.report.status import LAST_CHECKSUM
-from raft.values.summaries import add_page, is_complete, next_request
+from raft.node.report import member_states, pages, status
+from raft.node.report.status import LAST_CHECKSUM
 from raft.wire.messages import MAX_NUMBER, MAX_REPLY
 from tests.support.largest import largest
 

@@ -2,7 +2,7 @@
 
 from raft import requests
 from raft.consensus.state import HEARTBEAT_MS
-from raft.fsm.sessions import OPEN, command, entry, restamped
+from raft.state.sessions import OPEN, command, entry, restamped
 from raft.wire import messages
 from raft.wire.messages import APPEND, COMMAND, RESCUE
 from tests.firmware.consensus.nodes import Member, entries, settled_leader

@@ -6,12 +6,12 @@ from types import SimpleNamespace
 import pytest
 
 from raft import loader, requests
-from raft import node as driver
 from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.limits import BESIDE_STATUS_BYTES, MAX_WAITING, RESUME_STATUS_BYTES
-from raft.report import page_reply, status
-from raft.server import service
-from raft.values import listing
+from raft.node import node as driver
+from raft.node.report import page_reply, status
+from raft.node.server import service
+from raft.state import listing
 from raft.wire.messages import ADMIN, APPEND, COMMAND, LOCAL, MEMBERS, OK, READ, STATUS
 from tests.firmware.consensus.nodes import letter
 from tests.support.target import TERM, Target

@@ -9,10 +9,10 @@ import struct
 from binascii import crc32
 
 from raft import requests
-from raft.fsm.machines import Machines
-from raft.fsm.sessions import CLOCK_BYTES, OPEN, Sessions, command, entry
-from raft.kv import KEY_RAM_BYTES, KeyValue
 from raft.members import Members, founders
+from raft.state.kv import KEY_RAM_BYTES, KeyValue
+from raft.state.machines import Machines
+from raft.state.sessions import CLOCK_BYTES, OPEN, Sessions, command, entry
 from raft.storage.compaction import Compaction
 from raft.storage.ring import Snapshot
 from raft.storage.sector import NONE, record_bytes

@@ -1,7 +1,7 @@
 """The three places where a log and its note are kept, each opened as the product's start does."""
 
 from host_tools.virtual.flash import Flash
-from raft.api.log_owner import Owner
+from raft.standalone.log_owner import Owner
 from raft.storage.files import GROUP, OWNER_FILE, FileDevice
 from raft.storage.mending import mend
 from raft.storage.note_file import NOTE_FILE, NoteFile

@@ -5,7 +5,7 @@ The workload and the checks are those of test_power_cut.py.
 
 import vfs  # type: ignore[import-not-found]
 
-from raft.api.log_owner import Owner
+from raft.standalone.log_owner import Owner
 from raft.storage.files import FileDevice
 from tests.firmware.storage.cuts import ERASE
 from tests.firmware.storage.life import Life, check_image

@@ -1,18 +1,18 @@
-"""A node with a small heap leaves long values in its flash log (raft/values/blobs.py)."""
+"""A node with a small heap leaves long values in its flash log (raft/state/blobs.py)."""
 
 from random import Random
 
 import pytest
 
-import raft.node
+import raft.node.node
 import raft.storage.log
-from raft import kv, requests
-from raft.fsm import sessions
-from raft.node import Node
+from raft import requests
+from raft.node import housekeeping, wiring
+from raft.node.node import Node
 from raft.refusals import Full
-from raft.runtime import housekeeping, wiring
+from raft.state import kv, sessions
+from raft.state.blobs import SHORT_VALUE
 from raft.storage.ring import RESERVE
-from raft.values.blobs import SHORT_VALUE
 from raft.wire.messages import COMMAND
 from tests.support.events import Calls
 from tests.support.flash import RamFlash
@@ -24,9 +24,9 @@ LENGTHS = 0, 1, SHORT_VALUE, SHORT_VALUE + 1, 100, 490, 512, 700, kv.MAX_VALUE
 
 @pytest.fixture(autouse=True)
 def small_heap(monkeypatch):
-    for module in (raft.node, housekeeping, wiring, raft.storage.log):
+    for module in (raft.node.node, housekeeping, wiring, raft.storage.log):
         monkeypatch.setattr(module, "SMALL_HEAP", True)
-    monkeypatch.setattr("raft.server.memory.free_heap", lambda: 20_000)
+    monkeypatch.setattr("raft.node.server.memory.free_heap", lambda: 20_000)
 
 
 class Board:

@@ -3,8 +3,8 @@
 import os
 import sys
 
-from raft.api.log_owner import Owner
 from raft.refusals import StoreError
+from raft.standalone.log_owner import Owner
 from raft.storage.files import FileDevice
 from raft.storage.folder import FolderLock, make_folder
 from raft.storage.store import Store

@@ -1,8 +1,8 @@
 """A snapshot keeps pace with large batches of entries, in short turns; portable."""
 
 from raft import requests
-from raft.fsm import sessions
-from raft.runtime.housekeeping import MAX_PACE_SLICES
+from raft.node.housekeeping import MAX_PACE_SLICES
+from raft.state import sessions
 from raft.storage.compaction import sectors_needed
 from raft.wire.messages import COMMAND, MAX_DATA
 from tests.support.flash import RamFlash

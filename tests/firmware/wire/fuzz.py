@@ -17,10 +17,10 @@ from hashlib import sha256
 
 from raft import requests
 from raft.consensus.state import CANDIDATE, FOLLOWER, LEADER
-from raft.founding.claims import VOTING
-from raft.fsm import sessions
-from raft.node import Node
-from raft.report.events import Events
+from raft.node.events import Events
+from raft.node.founding.claims import VOTING
+from raft.node.node import Node
+from raft.state import sessions
 from raft.wire import handshake
 from raft.wire.access import STRANGERS_PER_S, Limit
 from raft.wire.messages import (

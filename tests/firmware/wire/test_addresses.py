@@ -1,9 +1,9 @@
 """Where a node listens and broadcasts: by its own host, unless its configuration names it."""
 
 from raft.config import ConfigError, checked
-from raft.node import Node
+from raft.node.events import Events
+from raft.node.node import Node
 from raft.remote.connection import Connection
-from raft.report.events import Events
 from raft.wire.udp import host_of
 from tests.support.asserts import raises
 from tests.support.failing_node import close

@@ -3,7 +3,7 @@
 from raft import interpreter
 from raft.consensus.state import LEADER
 from raft.members import LEARNER, VOTER, Members, record
-from raft.node import Node
+from raft.node.node import Node
 from raft.wire import handshake
 from raft.wire.handshake import (
     ALONE_MS,

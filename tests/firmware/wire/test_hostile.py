@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 
 from raft import requests as encode
 from raft.consensus.state import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER
-from raft.fsm import sessions
-from raft.server.service import MAX_REQUEST
+from raft.node.server.service import MAX_REQUEST
+from raft.state import sessions
 from raft.wire.access import ADMIN as ADMIN_ROLE
 from raft.wire.access import OWNER, TRAILER_BYTES, credential
 from raft.wire.messages import (

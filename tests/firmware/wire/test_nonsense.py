@@ -9,8 +9,8 @@ import pytest
 
 from raft import requests as encode
 from raft.consensus.state import CANDIDATE, FOLLOWER, LEADER
-from raft.fsm import sessions
 from raft.members import DEAD, LEARNER, STANDBY, VOTER, record
+from raft.state import sessions
 from raft.wire.messages import (
     ADMIN,
     APPEND,

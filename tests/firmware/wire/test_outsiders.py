@@ -3,8 +3,8 @@
 from raft import members as configurations
 from raft import requests
 from raft.consensus.state import FOLLOWER, LEADER
-from raft.fsm import sessions
 from raft.interpreter import draw
+from raft.state import sessions
 from raft.wire import access, messages
 from raft.wire.access import READ, WRITE, credential
 from raft.wire.client_codec import Caller

@@ -6,7 +6,7 @@ import pytest
 
 from raft import requests
 from raft.consensus.state import FOLLOWER, LEADER
-from raft.server.service import MAX_WAITING_BYTES
+from raft.node.server.service import MAX_WAITING_BYTES
 from raft.wire.messages import (
     ANY,
     APPEND,

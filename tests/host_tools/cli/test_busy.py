@@ -30,7 +30,7 @@ async def water(run):
 def starve(project, nodes):
     for node in nodes:
         boot = project._simulation.boards[node].boot
-        service = boot.importer.modules["raft.server.service"]
+        service = boot.importer.modules["raft.node.server.service"]
         for name in "make_room", "has_room_for_status", "drop_history_for":
             setattr(service, name, lambda *_: False)
 

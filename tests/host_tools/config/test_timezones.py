@@ -11,7 +11,7 @@ import pytest
 from host_tools.config import app_settings, cluster, keys, timezones, zone_data
 from host_tools.config.cluster import ClusterFileError
 from raft import config
-from raft.daytime import spelling, timetable
+from raft.app.daytime import spelling, timetable
 from tests.support.clusters import KEYS, give_key
 
 ZONES = [

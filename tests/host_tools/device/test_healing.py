@@ -10,7 +10,7 @@ from host_tools.cli.commands import status as command
 from host_tools.client.status import Status
 from host_tools.config.cluster import on_desk
 from host_tools.ops import survey
-from raft.report.status import status
+from raft.node.report.status import status
 from tests.support.largest import largest
 
 

@@ -60,7 +60,7 @@ def test_mip_installs_it(
 ) -> None:
     code = f"import mip; mip.install('{address}', target='lib')"
     place = {**os.environ, "MICROPYPATH": ".frozen:lib"}
-    for text in (code, "import raft.node; print(raft.node.Node.VERSION)"):
+    for text in (code, "import raft.node.node; print(raft.node.node.Node.VERSION)"):
         done = subprocess.run(
             [*interpreter.argv, "-X", "heapsize=2m", "-c", text],
             cwd=tmp_path, env=place, capture_output=True, text=True,

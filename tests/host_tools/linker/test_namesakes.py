@@ -12,7 +12,7 @@ from host_tools.toolchain.linker.program import Program
 
 pytestmark = pytest.mark.slow
 JOBS = "dict counter setting lock exclusive schedule job_control output health utc"
-USED_BY_JOBS = {f"raft.client:Client.{name}" for name in ("command", "get", "query")}
+USED_BY_JOBS = {f"raft.app.data.client:Client.{name}" for name in ("command", "get", "query")}
 
 
 class Stopped(Exception):

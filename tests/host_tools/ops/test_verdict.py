@@ -7,7 +7,7 @@ import pytest
 from host_tools.client import schedules
 from host_tools.ops import verdict
 from host_tools.raftlib import limits
-from raft.schedules import ledger
+from raft.app.schedules import ledger
 from tests.host_tools.cli.running import LONG, answers_status, run
 from tests.support.fake import fake_cluster
 

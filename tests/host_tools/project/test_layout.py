@@ -16,8 +16,9 @@ def test_no_two_modules_get_the_same_name_on_a_board():
 
 
 def test_only_internal_on_demand_modules_get_short_names():
-    package, _, short = flat("raft.report.status").partition(".")
+    package, _, short = flat("raft.node.report.status").partition(".")
 
     assert package == "raft" and len(short) <= 4 and short in firmware_names()
-    assert flat("from raft.report import status as a") == f"from raft import {short} as a"
-    assert flat("board.versions raft.verdict") == "board.versions raft.verdict"
+    assert flat("from raft.node.report import status as a") == f"from raft import {short} as a"
+    assert flat("board.versions raft.lock") == "board.versions raft.lock"
+    assert flat("raft.node.node raft.node.server.service") == "raft.node raft.service"

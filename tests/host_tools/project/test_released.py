@@ -24,7 +24,7 @@ from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.ops.deploy.job import Job
 from host_tools.toolchain.apps.usage import Usage
 from host_tools.toolchain.firmware import features
-from raft.report import status
+from raft.node.report import status
 from tests.support.largest import largest
 from tests.support.release import RELEASE_COMMIT, checked_out
 
@@ -105,10 +105,10 @@ FOR_PROGRAMS = {
 METHODS_FOR_APPS = {
     "raft.Node": "client counter deep_sleep dict exclusive from_addresses from_config health in_thread is_stopped job_control leader_only local local_age_s local_time lock machine members on_role output reading run schedule serve set_time setting status stop task utc",
     "raft.lock.Lock": "disarm left_ms",
-    "raft.shared.Dict": "cas changes delete get items keys local on_change set update values",
-    "raft.shared.Counter": "add get value",
-    "raft.custom.Machine": "command local query",
-    "raft.client.Client": "add cas command delete get lock put query unlock watch",
+    "raft.app.data.shared.Dict": "cas changes delete get items keys local on_change set update values",
+    "raft.app.data.shared.Counter": "add get value",
+    "raft.app.data.custom.Machine": "command local query",
+    "raft.app.data.client.Client": "add cas command delete get lock put query unlock watch",
     "raft.consensus.core.Core": "advance change give_way propose read ready recover role_name step submit tick transfer",
     "raft.consensus.memory_log.MemoryLog": "append configurations entry last snapshot stable start_after term unstable",
     "raft.remote.blocking.Client": "add cas close command delete get keys lock put query unlock",

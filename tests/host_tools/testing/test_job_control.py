@@ -10,7 +10,7 @@ from host_tools.client import NotCommitted, Refused
 from host_tools.ops import health, jobs, survey
 from host_tools.testing import Project
 from host_tools.testing.schedule import Options, Run
-from raft.schedules.ledger import Record
+from raft.app.schedules.ledger import Record
 from tests.support import projects
 
 PUMP = """

@@ -39,7 +39,7 @@ def simulate(folder, app, minutes=2, seed=1, faults=True, bug=None, nodes=1):
     run, summary, planted = Run(Options(folder, minutes), seed, faults), Summary(faults), []
 
     def plant(name, text):
-        if bug and name.startswith("raft.schedules") and bug[0] in text:
+        if bug and name.startswith("raft.app.schedules") and bug[0] in text:
             planted.append(name)
             return text.replace(*bug)
         return text

@@ -2,8 +2,8 @@
 
 from host_tools.virtual.trace_records import text_of
 from raft import requests
-from raft.fsm import sessions
-from raft.server.reaper import _REMOVAL
+from raft.node.server.reaper import _REMOVAL
+from raft.state import sessions
 from raft.wire.messages import COMMAND
 
 

@@ -255,7 +255,7 @@ class Garden(Pump):
             return board.node.describe()
         if hasattr(board.node, "status"):  # It has an app.
             return board.node.status()
-        return board.boot.importer.module("raft.report.status").status(board.node)
+        return board.boot.importer.module("raft.node.report.status").status(board.node)
 
     def _read_clocks(self):
         for board in self.boards:

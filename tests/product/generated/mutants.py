@@ -1,9 +1,9 @@
-REPLAY = "raft.schedules.replay"
+REPLAY = "raft.app.schedules.replay"
 _NO_PLACE = (
     (REPLAY, "if not (place and", "if not (False and"),
     (REPLAY, "run.slept_ms - place[4] > 1000 * run.taking.ttl_s", "run.done_s >= ALL_DONE_S"),
 )
-_OVERRUN_IS_FORGOTTEN = "raft.schedules.run", "if taking.is_abandoned:", "if False:"
+_OVERRUN_IS_FORGOTTEN = "raft.app.schedules.run", "if taking.is_abandoned:", "if False:"
 
 
 class Mutant:
@@ -19,7 +19,7 @@ class Mutant:
 GENERATED_MUTANTS = {
     "borrowed-pump-stays-on": Mutant(
         "borrows", "outside a run",
-        ("raft.locks.job", "jobs = self.node.known_jobs.values()", "jobs = [self]"),
+        ("raft.app.locks.job", "jobs = self.node.known_jobs.values()", "jobs = [self]"),
     ),
     "stray-task-switches-on": Mutant(
         "stray task&storm", "outside a run",
@@ -43,24 +43,24 @@ GENERATED_MUTANTS = {
     ),
     "parallel-sleeps-are-resumed": Mutant(
         "parallel&takeover", "pin",
-        ("raft.schedules.resume", "if self.sleepers:", "if False:"),
+        ("raft.app.schedules.resume", "if self.sleepers:", "if False:"),
         (REPLAY, "if run.sleepers > 1:", "if False:"), *_NO_PLACE,
     ),
     "lead-time-is-skipped": Mutant(
         "lead'&takeover", "lead time",
-        ("raft.schedules.leads", "self._leads.append(new)", "pass"),
+        ("raft.app.schedules.leads", "self._leads.append(new)", "pass"),
     ),
     "run-without-progress-is-resumed": Mutant(
         "resume=False&storm", "too long",
-        ("raft.schedules.decision", " and record.booked_s:", ":"),
+        ("raft.app.schedules.decision", " and record.booked_s:", ":"),
     ),
     "moved-run-vanishes": Mutant(
         "moved", "results for",
-        ("raft.schedules.daily", "= moved(self, record)", "= 0"),
+        ("raft.app.schedules.daily", "= moved(self, record)", "= 0"),
     ),
     "board-that-gives-way-starves-the-others": Mutant(
         "bad_spare", "no further run",
-        ("raft.locks.backoff", "bool(board) and board not in self._boards", "True"),
+        ("raft.app.locks.backoff", "bool(board) and board not in self._boards", "True"),
     ),
     "computer-takes-the-pump": Mutant(
         "computer_first", "never got its step",
@@ -68,19 +68,19 @@ GENERATED_MUTANTS = {
     ),
     "client-waits-for-old-ttl": Mutant(
         "repair", "no further run",
-        ("raft.locks.locking", "min(seconds, self.ttl_s)", "seconds"),
+        ("raft.app.locks.locking", "min(seconds, self.ttl_s)", "seconds"),
     ),
     "any-reading-is-believed": Mutant(
         "wrong_times", "off by",
-        ("raft.daytime.readings", "(clock.is_settled or is_outranked)", "False"),
+        ("raft.app.daytime.readings", "(clock.is_settled or is_outranked)", "False"),
     ),
     "bad-setting-is-used": Mutant(
         "is_declared=True&storm", "pin",
-        ("raft.settings.setting", "fitting(row, decoded(seen))", "decoded(seen)"),
+        ("raft.app.settings.setting", "fitting(row, decoded(seen))", "decoded(seen)"),
     ),
     "dead-relay-goes-unnoticed": Mutant(
         "bad_relay", "is dead",
-        ("raft.report.job_fields", "return job.fault or", "return"),
+        ("raft.node.report.job_fields", "return job.fault or", "return"),
     ),
     "repaired-relay-stays-a-problem": Mutant(
         "bad_relay", "all is well",

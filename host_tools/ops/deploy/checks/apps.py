@@ -31,7 +31,7 @@ DryRun = Callable[[Cluster, Iterable[Member]], Mapping[Member, "Outcome"]]  # dr
 
 REFUSED = "No board was changed. Correct the app, or pass --force if it does run on a board."
 USUAL_KIND = "esp32_generic"  # for a cluster that has no boards yet
-EXPIRY_KB = 3  # of the capacity, while any key expires: CODE_BYTES of firmware/raft/fsm/expiry.py
+EXPIRY_KB = 3  # of the capacity, while any key expires: CODE_BYTES of firmware/raft/state/expiry.py
 
 
 class Build(NamedTuple):

@@ -1,6 +1,6 @@
 """The rule that judges a version: has a board that runs it a problem that it didn't have before?
 
-The problems are the verdict's (firmware/raft/verdict.py), and single exceptions. Nothing here does
+The problems are the verdict's (raft/health/verdict.py), and single exceptions. Nothing here does
 I/O. judge.py applies the rule to statuses. A board's trial and boot_check.py apply it to each
 exception, by `excused`.
 """

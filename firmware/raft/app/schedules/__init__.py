@@ -1,0 +1,28 @@
+"""Jobs that run at set times or intervals (manual/architecture.md).
+
+How each of the seven rules of manual/schedules.md is kept:
+
+1. The record announces the next due time. Once that has come, only a result moves it on, in the
+   same write. A time that the clock passes twice is due twice.
+2. The last run is dated both by the time of day and by cluster time, which never jumps. A holder
+   that sees a jump moves that date  with it, but never so far that less than the cluster's time
+   would have passed.
+3. A run books its progress ahead, and records its step with a checksum of the outputs so far.
+   `replay.py` brings the function back there, and `leads.py` keeps account of the lead times.
+4. Whatever costs an output its time gives the run a *shortfall*, and such a run ends as `cut`.
+   `losses.py` judges what takeovers have cost, and carries a shortfall to the next board.
+5. A schedule takes a shared lock only if its record has waited longest. All boards read the same
+   records, so no queue is stored.
+6. A board reads the holds after it has been granted a lock, and then each second.
+
+A turn passes in a second or two, and one more for each dead board. With `min_off_s`, a schedule
+takes a shared lock that much before its run. A lock's renewals don't wait behind the app's writes,
+except on a client board that sleeps.
+"""
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.app.schedules.daily import Daily
+    from raft.app.schedules.interval import Interval
+
+    Timing = Daily | Interval

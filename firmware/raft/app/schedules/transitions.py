@@ -1,0 +1,111 @@
+"""What a schedule's task does when a run starts or ends. Loaded for those moments.
+
+Each function takes the schedule.Schedule.
+"""
+
+from raft.app.locks.hold_format import SERIES_S
+from raft.app.schedules.ledger import ALL_DONE_S, FOREIGN
+from raft.loader import keep, unload_idle
+from raft.requests import ClusterError
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Awaitable
+
+    from raft._hints import Buffer
+    from raft.app.schedules.ledger import Record
+    from raft.app.schedules.resume import ResumableRun
+    from raft.app.schedules.run import Run
+    from raft.app.schedules.schedule import Schedule
+
+START_S = 7  # beside `late_s`, within which the record of a start is in time
+RESTORED = 1_000_000  # An import raises fencing numbers by that much (host_tools/ops/fencing.py).
+
+
+async def note_past(schedule: "Schedule", record: "Record") -> None:
+    """A schedule without a record isn't new if it has a history, or if its lock was imported."""
+    from raft.app.schedules.history import PREFIX
+
+    job = schedule.job
+    if job.taking.number > RESTORED or await job.taking.look(PREFIX + job.key):
+        record.epoch = FOREIGN
+
+
+async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record") -> bool:
+    """Store the record that starts or resumes a run. Returns False if another write came first."""
+    keep(__name__)  # Otherwise `announce` would load a second copy after the write.
+    unload_idle()  # The code for the decision makes room for that of the run.
+    view, timing = schedule.view, schedule.timing
+    run = schedule.run_type(schedule, record, (schedule.shared or schedule.job).taking)
+    if run.done_s:
+        from raft.app.schedules.replay import replay_of
+
+        run.replay = await replay_of(run)
+    is_stored = await schedule.store_record(value, record)
+    keep(__name__, False)
+    if not is_stored:
+        return False
+    # The write may have waited for a leader, or the board may have stood still.
+    if timing.age_s(record, view) - run.done_s > timing.late_s + START_S:
+        run.cut("its start was recorded too late")
+    view.run = run
+    schedule.wake()
+    return True
+
+
+def leave_run(run: "ResumableRun") -> None:
+    """Its function has given way. If a run comes back to a board, the others have had their try."""
+    if not run.detour and run.job.leave_run(run.number):
+        run.result, run.counted_ms, run.job.schedule.left_run = "running", run.slept_ms, run.number
+        if run.wanted_s < ALL_DONE_S:
+            run.wanted_s = min(run.wanted_s, run.seconds() + 1)
+
+
+async def finish_run(schedule: "Schedule", run: "Run") -> None:
+    """The run's function has ended, and so has this board's part in the record."""
+    job = schedule.job
+    if run.result == "cut":
+        job.node.events("run_cut", name=schedule.name, number=run.number, reason=run.shortfall)
+    if "stopped" in (run.result, schedule.record.result):  # Any writer may have recorded that.
+        job.node.events("run_ended", name=schedule.name, number=run.number, result="stopped")
+    await report(schedule, schedule.record)
+    if run.result == "done" and job.holds[SERIES_S]:
+        await job.clear_hold(SERIES_S)
+    if run.error or job.rotates and run.result != "skipped":
+        schedule.is_leading = False
+    if not run.error and run.has_locks():
+        job.forget_pause()
+    if schedule.shared:
+        schedule.shared.is_wanted = False
+    schedule.view.run = None
+    schedule.wake()
+
+
+def announce(schedule: "Schedule", old: "Record", record: "Record") -> None:
+    """Report by events what this board has changed in the record."""
+    events = schedule.job.node.events
+    is_own_stop = record.result == "stopped" and schedule.view.run  # `finish_run` reports it
+    if old.result == "running" != record.result and not is_own_stop:
+        events("run_ended", name=schedule.name, number=old.number, result=record.result)
+    if record.missed > old.missed:
+        events("run_missed", name=schedule.name, count=record.missed - old.missed)
+
+
+async def report(schedule: "Schedule", record: "Record") -> None:
+    """Bring the history up to that record."""
+    run, schedule.reported = schedule.view.run, record.outcome()
+    try:
+        unload_idle()
+        command = await _prepare(schedule, run if run and run.number == record.number else None)
+        unload_idle()  # The write needs the heap that the recorder has taken.
+        if command:
+            await schedule.job.node.lock_session().command(command)
+    except (ClusterError, MemoryError):
+        pass  # as in a full store: the schedule goes on without a history
+
+
+def _prepare(schedule: "Schedule", run: "Run | None") -> "Awaitable[Buffer | None]":
+    """An import in `report` would keep the recorder in the heap until the write is committed."""
+    from raft.app.schedules.recorder import history_command
+
+    return history_command(schedule, run)

@@ -1,1 +1,0 @@
-"""Keeps the logs of different foundings apart (manual/protocol.md, "Foundings")."""

@@ -1,0 +1,1 @@
+"""Whether a cluster is healthy: survey.py collects the statuses, and verdict.py judges them."""

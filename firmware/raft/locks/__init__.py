@@ -1,1 +1,0 @@
-"""Locks, and the jobs that run under them (manual/outputs.md)."""

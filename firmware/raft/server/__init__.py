@@ -1,1 +1,0 @@
-"""What the driver (raft/node.py) does beside consensus: it serves clients."""

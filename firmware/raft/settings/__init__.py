@@ -1,1 +1,0 @@
-"""Settings that an app declares (manual/settings.md)."""
