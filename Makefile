@@ -115,7 +115,7 @@ test-app: $(VENV)/dev  ## run your own app's tests, the files test_*.py in this 
 	@$(BIN)/python -m pytest test_*.py $(ARGS)
 
 test-sample: TIER := slow --sample
-test-sample: $(TESTING)  ## run the slow tests that CI runs (tests/support/sample.toml)
+test-sample: $(TESTING)  ## run the slow tests that CI runs (tests/support/runner/sample.toml)
 	$(run_tests)
 
 test-all: TIER := all

@@ -21,21 +21,14 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from functools import partial
 from typing import Any
 
-from host_tools.client import (
-    Client,
-    connection,
-    expiring,
-    operations,
-    pending,
-    run_request,
-    settings,
-)
-from host_tools.client.limiter import Turns
-from host_tools.client.membership import Membership
+from host_tools.client import Client, expiring, operations, run_request, settings
 from host_tools.client.operations import Copy
-from host_tools.client.pending import Question, Steps, T, as_bytes
-from host_tools.client.protocol import Exchange, HasExchange
-from host_tools.client.schedules import Job, Run
+from host_tools.client.reports.membership import Membership
+from host_tools.client.reports.schedules import Job, Run
+from host_tools.client.transport import connection, pending
+from host_tools.client.transport.limiter import Turns
+from host_tools.client.transport.pending import Question, Steps, T, as_bytes
+from host_tools.client.transport.protocol import Exchange, HasExchange
 from host_tools.client.watch import Change, Following
 from host_tools.config import cluster as cluster_file
 from host_tools.config.cluster import DEFAULT_FILE, Member

@@ -14,9 +14,9 @@ from xdist.scheduler import LoadScopeScheduling
 
 from host_tools.config import free_ports
 from host_tools.micropython import Interpreter
-from tests.support import budget, durations, isolation, own_network, sample, tiers
 from tests.support.interpreter import claimed, portable
-from tests.support.needs import how_to_install, is_ci
+from tests.support.runner import budget, durations, isolation, own_network, sample, tiers
+from tests.support.runner.needs import how_to_install, is_ci
 
 CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")
@@ -64,11 +64,13 @@ def unlinked(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 def pytest_addoption(parser: pytest.Parser) -> None:
     choices = tiers.QUICK, tiers.SLOW, tiers.ALL
     parser.addoption(
-        "--tier", choices=choices, default=tiers.ALL, help="see tests/support/tiers.py"
+        "--tier", choices=choices, default=tiers.ALL, help="see tests/support/runner/tiers.py"
     )
     parser.addoption("--sample", action="store_true", help="only the tests that CI runs")
     parser.addoption("--record", type=Path, help="write each test's duration to this file")
-    parser.addoption("--budget", type=float, help="in standard seconds (tests/support/budget.py)")
+    parser.addoption(
+        "--budget", type=float, help="in standard seconds (tests/support/runner/budget.py)"
+    )
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:

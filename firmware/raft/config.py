@@ -34,7 +34,7 @@ The node reads that file from its working directory.
   Default: none.
 - deployed: the deployment's mark, reported by the `board` event. Default: empty.
 - archive: the hash of `board/modules.bin`. It comes first, where an update reads it. Default: none.
-- desk: for `raftctl node`; see host_tools/virtual/run.py. Default: none.
+- desk: for `raftctl node`; see host_tools/local/runtime/run.py. Default: none.
 
 A client board's file has `client` and perhaps `tls` in `board`, the keys of its `[[client]]`, the
 board's own key in `keys`, and a `credential`: `key_number`, `number`, `role` (1 reads, 2 writes)

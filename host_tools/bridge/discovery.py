@@ -11,7 +11,7 @@ from host_tools.bridge import values
 from host_tools.bridge.topics import Topics, escaped
 from host_tools.client import Job
 from host_tools.client.readings import Reading
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.config.bridge_settings import BUTTON, NUMBER, READ_ONLY, SELECT, TEXT, Entity
 from host_tools.config.cluster import Cluster, Member
 from host_tools.version import version

@@ -7,7 +7,7 @@ from collections.abc import Collection
 from contextlib import suppress
 
 from host_tools.aio import AsyncClient, ClusterError
-from host_tools.client.pending import Request, Steps
+from host_tools.client.transport.pending import Request, Steps
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.raftlib import messages, requests
 

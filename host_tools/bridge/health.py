@@ -10,9 +10,10 @@ from host_tools.bridge import discovery, values
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
 from host_tools.client import Job
 from host_tools.client.readings import Reading
-from host_tools.client.status import Statuses, parsed
+from host_tools.client.reports.status import Statuses, parsed
 from host_tools.config.bridge_settings import MAX_TEXT
-from host_tools.ops import client_boards, survey, verdict
+from host_tools.ops import client_boards
+from host_tools.ops.diagnosis import survey, verdict
 
 # Types of problems
 HIDING_JOBS = "unreachable", "busy", "incomplete", "disabled", "updating", "app_failed"

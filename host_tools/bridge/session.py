@@ -22,7 +22,7 @@ from host_tools.bridge.keys import Keys
 from host_tools.bridge.retained import Retained
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
 from host_tools.client import settings as declarations
-from host_tools.client.status import Statuses, parsed
+from host_tools.client.reports.status import Statuses, parsed
 from host_tools.config.bridge_settings import BUTTON, LOCK_KEY, READ_ONLY, Entity, Settings
 from host_tools.config.cluster import Member
 

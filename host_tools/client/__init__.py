@@ -1,8 +1,8 @@
 """The network client of a cluster. The names here are stable; so is `host_tools.aio`."""
 
-from host_tools.client.membership import Membership
 from host_tools.client.operations import Copy
-from host_tools.client.schedules import Job, Run
+from host_tools.client.reports.membership import Membership
+from host_tools.client.reports.schedules import Job, Run
 from host_tools.client.sync import Client, ClusterError, Gone, NotCommitted, Refused, Unknown
 from host_tools.client.watch import Watch
 from host_tools.config.cluster import Member

@@ -5,8 +5,8 @@
 import struct
 from typing import Any
 
-from host_tools.client.pending import NotCommitted, Request, Steps, as_bytes
-from host_tools.client.protocol import Exchange
+from host_tools.client.transport.pending import NotCommitted, Request, Steps, as_bytes
+from host_tools.client.transport.protocol import Exchange
 from host_tools.raftlib import EXPIRING, messages, requests
 
 

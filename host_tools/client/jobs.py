@@ -12,11 +12,12 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from host_tools.client import operations, schedules
-from host_tools.client.overview import rightful
-from host_tools.client.pending import NotCommitted, Refused, Request, Steps
-from host_tools.client.schedules import Job, Record, Run
-from host_tools.client.status import Status, Statuses, parsed
+from host_tools.client import operations
+from host_tools.client.reports import schedules
+from host_tools.client.reports.overview import rightful
+from host_tools.client.reports.schedules import Job, Record, Run
+from host_tools.client.reports.status import Status, Statuses, parsed
+from host_tools.client.transport.pending import NotCommitted, Refused, Request, Steps
 from host_tools.raftlib import (
     control,
     counters,

@@ -2,9 +2,9 @@
 
 # mypy: allow-untyped-calls
 
-from host_tools.client.pending import NotCommitted, Refused, Request, Steps
-from host_tools.client.protocol import Exchange
 from host_tools.client.sync import Client
+from host_tools.client.transport.pending import NotCommitted, Refused, Request, Steps
+from host_tools.client.transport.protocol import Exchange
 from host_tools.raftlib import hold_format, kv, listing, messages, requests
 
 DELETER, DELETER_TTL_S = b"raftctl-delete", 1

@@ -11,9 +11,10 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from host_tools.client import busy, membership
-from host_tools.client.membership import Membership
-from host_tools.client.pending import (
+from host_tools.client.reports import membership
+from host_tools.client.reports.membership import Membership
+from host_tools.client.transport import busy
+from host_tools.client.transport.pending import (
     PROBLEMS,
     Each,
     NotCommitted,
@@ -25,7 +26,7 @@ from host_tools.client.pending import (
     as_bytes,
     text,
 )
-from host_tools.client.protocol import Exchange
+from host_tools.client.transport.protocol import Exchange
 from host_tools.config.cluster import Member
 from host_tools.raftlib import admin, kv, listing, messages, records, requests, summaries
 from host_tools.raftlib import members as roles

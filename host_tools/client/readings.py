@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from host_tools.client import operations, settings
-from host_tools.client.pending import Steps
-from host_tools.client.protocol import Exchange
+from host_tools.client.reports.status import NO_STATUS, Status, Statuses
 from host_tools.client.settings import Row
-from host_tools.client.status import NO_STATUS, Status, Statuses
+from host_tools.client.transport.pending import Steps
+from host_tools.client.transport.protocol import Exchange
 from host_tools.raftlib import reading_form, sensors
 from host_tools.raftlib import reading_keys as rules
 

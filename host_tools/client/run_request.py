@@ -6,17 +6,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from host_tools.client import busy, jobs, schedules
+from host_tools.client import jobs
 from host_tools.client.jobs import CAS_ATTEMPTS, CONTENDED, POLL_S
-from host_tools.client.pending import ClusterError, NotCommitted, Refused, Unknown
-from host_tools.client.schedules import Record
+from host_tools.client.reports import schedules
+from host_tools.client.reports.schedules import Record
+from host_tools.client.transport import busy
+from host_tools.client.transport.pending import ClusterError, NotCommitted, Refused, Unknown
 from host_tools.raftlib import control, counters, hold_format
 
 if TYPE_CHECKING:
     from host_tools.client.sync import Client
 
 WAIT_S = 15.0  # outlasts a change of holders with the default ttl_s
-NO_PINS = "this computer has no real pins"  # the reason that virtual/spectator.py reports
+NO_PINS = "this computer has no real pins"  # the reason that local/runtime/spectator.py reports
 
 
 def start(client: Client, name: str, wait_s: float, board: int = 0) -> Record:

@@ -13,9 +13,9 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from host_tools.client import operations
-from host_tools.client.pending import NO_EFFECT, NotCommitted, Steps, as_bytes
-from host_tools.client.protocol import Exchange
-from host_tools.client.status import Status, Statuses, parsed
+from host_tools.client.reports.status import Status, Statuses, parsed
+from host_tools.client.transport.pending import NO_EFFECT, NotCommitted, Steps, as_bytes
+from host_tools.client.transport.protocol import Exchange
 from host_tools.raftlib import setting_entry, setting_form, setting_publish, shared
 from host_tools.raftlib import setting_rules as rules
 

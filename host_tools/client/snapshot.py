@@ -12,10 +12,10 @@ from collections import deque
 from dataclasses import dataclass, field
 
 from host_tools.client import expiring, operations
-from host_tools.client.busy import TooBusy
-from host_tools.client.pending import Each, NotCommitted, Question, Steps
-from host_tools.client.protocol import Exchange
 from host_tools.client.sync import Client
+from host_tools.client.transport.busy import TooBusy
+from host_tools.client.transport.pending import Each, NotCommitted, Question, Steps
+from host_tools.client.transport.protocol import Exchange
 from host_tools.client.watch import ANSWER_S, Gone, split_epoch
 from host_tools.raftlib import access, messages, requests
 

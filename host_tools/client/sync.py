@@ -19,13 +19,14 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from host_tools.client import expiring, jobs, operations, pending, run_request, settings
-from host_tools.client.connection import Asking
-from host_tools.client.membership import Membership
+from host_tools.client import expiring, jobs, operations, run_request, settings
 from host_tools.client.operations import Copy
-from host_tools.client.pending import Steps, as_bytes
-from host_tools.client.schedules import Job, Run
-from host_tools.client.session import Session
+from host_tools.client.reports.membership import Membership
+from host_tools.client.reports.schedules import Job, Run
+from host_tools.client.transport import pending
+from host_tools.client.transport.connection import Asking
+from host_tools.client.transport.pending import Steps, as_bytes
+from host_tools.client.transport.session import Session
 from host_tools.client.watch import Watch
 from host_tools.config.cluster import DEFAULT_FILE, Member
 from host_tools.config.tomlfile import FileError

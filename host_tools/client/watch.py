@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from host_tools.client.connection import Asking
-from host_tools.client.pending import Each, NotCommitted, Question, Steps, as_bytes
-from host_tools.client.protocol import Exchange
+from host_tools.client.transport.connection import Asking
+from host_tools.client.transport.pending import Each, NotCommitted, Question, Steps, as_bytes
+from host_tools.client.transport.protocol import Exchange
 from host_tools.raftlib import messages, requests, watchers
 
 ANSWER_S = watchers.WATCH_MS / 1000 + 0.5  # then a question or its answer is lost, or the node

@@ -1,6 +1,6 @@
 """What differs between operating systems. `posix.py` and `windows.py` have the same names.
 
-What a node's own process needs is in `virtual/system.py` and `virtual/windows.py`.
+What a node's own process needs is in `virtual/system.py` and `local/runtime/windows.py`.
 """
 
 import sys

@@ -17,19 +17,13 @@ from esptool import CHIP_DEFS
 
 from host_tools.config.boards import ANY_PSRAM, NO_PSRAM, OCTAL, PSRAM_BYTES, QUAD, SPIRAM_OCT
 from host_tools.config.partitions import RAFT, Partition
-from host_tools.device import (
-    backup,
-    bluetooth_memory,
-    firmware_image,
-    flashing,
-    log_parser,
-    ports,
-    usb,
-)
-from host_tools.device.crash_record import NO_ENDS, Ends
+from host_tools.device import backup, flashing, ports, usb
 from host_tools.device.flashing import FlashError
+from host_tools.device.images import bluetooth_memory, firmware_image
 from host_tools.device.loader import PRESS_BOOT
-from host_tools.device.log_parser import Event
+from host_tools.device.messages import log_parser
+from host_tools.device.messages.crash_record import NO_ENDS, Ends
+from host_tools.device.messages.log_parser import Event
 from host_tools.device.ports import PortAbsent, PortError
 from host_tools.device.repl import (
     PRESS_S,

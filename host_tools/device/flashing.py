@@ -10,7 +10,8 @@ from pathlib import Path
 from host_tools.config import boards
 from host_tools.config.boards import ANY_PSRAM, NO_PSRAM, OCTAL, QUAD, REACHED_BYTES, Board
 from host_tools.config.partitions import APP, RAFT, VFS, Partition
-from host_tools.device import bluetooth_memory, firmware_image, partition_table, ports, romfs, usb
+from host_tools.device import ports, romfs, usb
+from host_tools.device.images import bluetooth_memory, firmware_image, partition_table
 from host_tools.device.loader import BAUD as BAUD
 from host_tools.device.loader import FlashError as FlashError
 from host_tools.device.loader import Garbled, Loader

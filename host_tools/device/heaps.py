@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from host_tools.config import boards
 from host_tools.config.boards import PSRAM_BYTES, USUAL_HEAP_BYTES, Board
 from host_tools.config.cluster import Cluster, Member
-from host_tools.device import firmware_image
+from host_tools.device.images import firmware_image
 from host_tools.files import make_folder, write_whole
 
 if TYPE_CHECKING:

@@ -13,9 +13,10 @@ from typing import Self
 import serial
 
 from host_tools import text
-from host_tools.device import app_failures, detect, healing, log_parser, ports
+from host_tools.device import detect, ports
 from host_tools.device.detect import ANSWER_S, AT_REPL, Asked
-from host_tools.device.log_parser import Item
+from host_tools.device.messages import app_failures, healing, log_parser
+from host_tools.device.messages.log_parser import Item
 from host_tools.device.ports import PortError
 from host_tools.device.repl import BoardFailed, Repl, ReplError
 from host_tools.device.workers import Workers

@@ -18,7 +18,7 @@ from host_tools.simulation.app_library import OF_BOARDS
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.system import module
 from host_tools.testing.findings import APP_FOLDER
-from host_tools.testing.inputs import RANGES
+from host_tools.testing.simulate.inputs import RANGES
 from host_tools.virtual.hardware.circuit import NotImitated, Registers, SerialLine
 
 # CPython's modules of these names are like MicroPython's, and reach nothing outside.

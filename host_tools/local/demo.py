@@ -13,12 +13,12 @@ from typing import NamedTuple, Protocol
 
 from host_tools import text
 from host_tools.client import Client, ClusterError
-from host_tools.client.overview import all_trusted, leader_of
-from host_tools.client.status import Statuses, parsed
+from host_tools.client.reports.overview import all_trusted, leader_of
+from host_tools.client.reports.status import Statuses, parsed
 from host_tools.compat import IS_WINDOWS
 from host_tools.config.cluster import Cluster
-from host_tools.device import event_words, log_parser
-from host_tools.device.story import EVENTS, Story
+from host_tools.device.messages import event_words, log_parser
+from host_tools.device.messages.story import EVENTS, Story
 from host_tools.local.launcher import FLASH_FILE, state_folder
 from host_tools.local.load import Load
 from host_tools.local.replay import Replay, ReplayError, replay

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from host_tools import compat, micropython
-from host_tools.client.resolver import Names
+from host_tools.client.finding.resolver import Names
 from host_tools.config import app_settings, boards, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.files import make_folder, write_whole
@@ -33,11 +33,11 @@ from host_tools.virtual.hardware.modules import FOLDER, IMITATED, INPUTS, PINS
 
 CPYTHON = "cpython"
 MICROPYTHON = "micropython"
-RUN = PACKAGE / "virtual" / "run.py"
+RUN = PACKAGE / "local" / "runtime" / "run.py"
 CONFIG_FILE = "raft-node.json"
 OLD_CONFIG_FILE = "config.json"  # of earlier versions; now that name is the app's
 OLD_CONFIG_BYTES = 8192
-APP_ENTRY = "host_tools.virtual.app"
+APP_ENTRY = "host_tools.local.runtime.app"
 FLASH_FILE = "raft.flash"
 SIZE_FILE = "raft.size"  # the size that FLASH_FILE was made with
 # No data of an app, though they may lie beside it: what raftctl keeps, and a desk's hardware

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from host_tools.compat import Process
 from host_tools.config.cluster import Cluster
-from host_tools.device.log_parser import split_line
+from host_tools.device.messages.log_parser import split_line
 from host_tools.folders import PACKAGE
 
 PROJECT = PACKAGE.parent

@@ -7,7 +7,7 @@ from typing import Any
 from host_tools.config.boards import MACHINE_CODES, ROOM_KEY, Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.target import PAGE_KEY
-from host_tools.device import bluetooth_memory
+from host_tools.device.images import bluetooth_memory
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis.pins import Use
 from host_tools.toolchain.errors import BuildError

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.config import secrets_file
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError

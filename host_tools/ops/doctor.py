@@ -5,12 +5,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from host_tools.client.overview import foreign_of
-from host_tools.client.status import NO_STATUS, Status, Statuses
+from host_tools.client.reports.overview import foreign_of
+from host_tools.client.reports.status import NO_STATUS, Status, Statuses
 from host_tools.config.boards import load as load_kind
 from host_tools.config.cluster import Cluster, Member, is_address
 from host_tools.config.model import BOTH, ESPNOW, WIFI
-from host_tools.device import app_failures, healing, joining, known_faults
 from host_tools.device.detect import (
     AT_REPL,
     IN_LOADER,
@@ -21,13 +20,16 @@ from host_tools.device.detect import (
     Asked,
     Silent,
 )
-from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.device.images import known_faults
+from host_tools.device.messages import app_failures, healing, joining
+from host_tools.device.messages.log_parser import UNPRINTABLE
 from host_tools.device.probe import Link, Probed
-from host_tools.ops import foundings, health, majority, quorum, verdict
 from host_tools.ops.deploy.cable.cable import OLDEST
-from host_tools.ops.findings import last_failure
+from host_tools.ops.diagnosis import foundings, health, majority, verdict
+from host_tools.ops.diagnosis.findings import last_failure
+from host_tools.ops.diagnosis.survey import Survey
+from host_tools.ops.membership import quorum
 from host_tools.ops.remote_logs import NETWORK
-from host_tools.ops.survey import Survey
 from host_tools.raftlib import CLIENT, LEARNER, OUT
 from host_tools.text import failed
 

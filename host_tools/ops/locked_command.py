@@ -11,7 +11,7 @@ from contextlib import suppress
 
 from host_tools import compat
 from host_tools.client import Client, ClusterError, Refused
-from host_tools.ops import fencing
+from host_tools.ops.backup import fencing
 
 NUMBER_VARIABLE = "RAFTCTL_FENCING_NUMBER"
 MIN_TTL_S, MAX_TTL_S = 3, 3600  # of 2 s, too little is left to renew it and to end a command

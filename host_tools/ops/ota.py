@@ -7,11 +7,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from host_tools.client import operations
-from host_tools.client.connection import Asking
-from host_tools.client.pending import Each, Question, Steps, text
-from host_tools.client.status import Status, parsed
+from host_tools.client.reports.status import Status, parsed
+from host_tools.client.transport.connection import Asking
+from host_tools.client.transport.pending import Each, Question, Steps, text
 from host_tools.config.cluster import AUTO, Cluster
-from host_tools.ops import quorum
+from host_tools.ops.membership import quorum
 from host_tools.ops.ota_window import Window
 from host_tools.raftlib import CLIENT, LEARNER, OUT, admin, draw, messages
 from host_tools.raftlib import board_requests as wire
@@ -112,7 +112,7 @@ class Reached:
 
     places: the same, with those where it may be when it has started anew.
     is_foreign: its log is of another founding, which only the others' statuses show.
-    is_busy: the status is a short one (client/busy.py).
+    is_busy: the status is a short one (client/transport/busy.py).
     """
 
     status: Status

@@ -5,8 +5,8 @@
 import math
 from collections.abc import Sequence
 
-from host_tools.client.pending import Question
-from host_tools.client.protocol import Exchange
+from host_tools.client.transport.pending import Question
+from host_tools.client.transport.protocol import Exchange
 from host_tools.raftlib import board_requests as wire
 from host_tools.raftlib import messages
 

@@ -6,8 +6,8 @@ import math
 from collections.abc import Mapping
 from typing import Any
 
-from host_tools.client import address_book
-from host_tools.client.hints import board_names
+from host_tools.client.finding import address_book
+from host_tools.client.finding.hints import board_names
 from host_tools.config import secrets_file
 from host_tools.config.board_settings import PAGE_PORT
 from host_tools.config.cluster import AUTO, Cluster, Member, is_address

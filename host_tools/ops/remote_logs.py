@@ -10,11 +10,11 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Self
 
-from host_tools.client.pending import text
-from host_tools.client.status import NO_STATUS
+from host_tools.client.reports.status import NO_STATUS
+from host_tools.client.transport.pending import text
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
-from host_tools.device.log_parser import UNPRINTABLE, Item, LogParser
+from host_tools.device.messages.log_parser import UNPRINTABLE, Item, LogParser
 from host_tools.ops import client_boards
 from host_tools.ops.ota import Updater
 from host_tools.raftlib import board_requests as wire

@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from host_tools.client import Client, ClusterError, NotCommitted
-from host_tools.client.busy import TooBusy
-from host_tools.client.overview import all_trusted, leader_of
-from host_tools.client.status import NO_STATUS, Status, parsed
+from host_tools.client.reports.overview import all_trusted, leader_of
+from host_tools.client.reports.status import NO_STATUS, Status, parsed
+from host_tools.client.transport.busy import TooBusy
 from host_tools.config.cluster import Cluster
 from host_tools.device.loader import Loader
 from host_tools.device.repl import Repl

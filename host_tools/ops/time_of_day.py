@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from host_tools.client import Client, NotCommitted
-from host_tools.client.status import Status, parsed
+from host_tools.client.reports.status import Status, parsed
 from host_tools.config import zone_data
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards

@@ -8,8 +8,8 @@ from typing import Any, cast
 
 from host_tools.aio import AsyncClient
 from host_tools.client import Client
-from host_tools.client.protocol import Exchange, HasExchange
-from host_tools.client.session import Session
+from host_tools.client.transport.protocol import Exchange, HasExchange
+from host_tools.client.transport.session import Session
 from host_tools.config.cluster import Cluster
 from host_tools.raftlib import messages
 from host_tools.simulation.loop import Loop

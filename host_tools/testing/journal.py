@@ -4,7 +4,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
-from host_tools.device.log_parser import MAX_LINE, UNPRINTABLE
+from host_tools.device.messages.log_parser import MAX_LINE, UNPRINTABLE
 
 NETWORK, INPUTS, DATE = 0, -1, -2  # in place of a board's id
 SUBJECTS = {NETWORK: "network", INPUTS: "input", DATE: "date"}

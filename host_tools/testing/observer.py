@@ -8,8 +8,8 @@ from functools import wraps
 from pathlib import Path
 from typing import Any
 
-from host_tools.device import healing
-from host_tools.device.log_parser import ROUTINE_EVENTS, parse, split_line
+from host_tools.device.messages import healing
+from host_tools.device.messages.log_parser import ROUTINE_EVENTS, parse, split_line
 from host_tools.simulation import Board, Simulation, pins
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.instrument import TURN
@@ -18,7 +18,7 @@ from host_tools.testing.findings import LOST, OVERLAP, RESET, STUCK, TRACEBACK, 
 from host_tools.testing.journal import SHOWN_CHARACTERS, Entry, Journal, printable
 from host_tools.testing.probe import Probe
 from host_tools.testing.runs import Function, Runs
-from host_tools.testing.sources import Place, Sources, shown
+from host_tools.testing.simulate.sources import Place, Sources, shown
 from host_tools.text import listed
 
 MAX_FINDINGS = 100

@@ -13,7 +13,7 @@ from host_tools.client import Client, operations
 from host_tools.config import boards, cluster
 from host_tools.config.model import DEFAULT_FILE, WIFI, Cluster, Member
 from host_tools.device import heaps
-from host_tools.ops import survey
+from host_tools.ops.diagnosis import survey
 from host_tools.raftlib import shared
 from host_tools.simulation import Simulation, kinds
 from host_tools.testing.board import Board

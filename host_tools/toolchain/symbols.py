@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from host_tools.device.log_parser import Item
+from host_tools.device.messages.log_parser import Item
 from host_tools.files import make_folder, write_whole
 from host_tools.toolchain.linker.origins import Origin
 from host_tools.toolchain.linker.passes import error_codes

@@ -20,9 +20,10 @@ from rich.console import Console, Group
 from rich.text import Text
 
 from host_tools import compat
-from host_tools.client.overview import leader_of
-from host_tools.device import app_failures, event_words, healing, ports
-from host_tools.device.log_parser import UNPRINTABLE, Item, LogParser
+from host_tools.client.reports.overview import leader_of
+from host_tools.device import ports
+from host_tools.device.messages import app_failures, event_words, healing
+from host_tools.device.messages.log_parser import UNPRINTABLE, Item, LogParser
 from host_tools.device.probe import ENTER
 from host_tools.files import append, make_folder
 from host_tools.raftlib import ROLES

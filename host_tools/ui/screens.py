@@ -11,7 +11,7 @@ from rich.live import Live
 from rich.text import Text
 
 from host_tools import compat
-from host_tools.client.status import Statuses
+from host_tools.client.reports.status import Statuses
 from host_tools.config.cluster import Cluster
 from host_tools.local.demo import Line, Result
 from host_tools.ui import tables

@@ -8,9 +8,9 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from host_tools.client.overview import members_of
-from host_tools.client.status import NO_STATUS, Members, Status, Statuses
-from host_tools.client.wear import Wear, wear
+from host_tools.client.reports.overview import members_of
+from host_tools.client.reports.status import NO_STATUS, Members, Status, Statuses
+from host_tools.client.reports.wear import Wear, wear
 from host_tools.config.cluster import Cluster
 from host_tools.raftlib import LEARNER, OUT
 from host_tools.text import UNTOLD, duration, link, size

@@ -1,4 +1,4 @@
-"""A desk process that is a board: what runs firmware/main.py without any hardware.
+"""The model of a board, for local nodes and all simulators: its chip, flash and network.
 
 Runs under CPython and MicroPython from one source, as firmware/ does.
 """

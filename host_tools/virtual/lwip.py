@@ -52,7 +52,7 @@ class Board:
 
     def is_saving(self):
         """Whether its radio sleeps from beacon to beacon."""
-        process = sys.modules.get("host_tools.virtual.process")  # a board has loaded it
+        process = sys.modules.get("host_tools.local.runtime.process")  # a board has loaded it
         return process is not None and process.chip().radio.saves_power()
 
     def is_down(self, address):

@@ -28,7 +28,8 @@ from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import PROJECT, Processes
 from host_tools.ui.web.owner import Owner
 from tests.benchmarks.desk import IN_FLIGHT, TIMEOUT_S, in_ram
-from tests.support import clusters, starter_edits
+from tests.support.processes import clusters
+from tests.support.project import starter_edits
 
 KEYS = {"small": 2000, "large": 20000}
 COPIES = {"small": 0, "large": 36}  # of MORE_CODE: the starter has 16 lines

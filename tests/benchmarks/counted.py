@@ -3,8 +3,8 @@
     python -m tests.benchmarks.counted CLUSTER ID
 
 becomes it; the interpreter that it becomes runs this file as a script in place of
-host_tools/virtual/run.py. With UNSEALED in the environment, its datagrams have a CRC in place of
-the seal, as all did before there was one.
+host_tools/local/runtime/run.py. With UNSEALED in the environment, its datagrams have a CRC in place
+of the seal, as all did before there was one.
 """
 
 import os

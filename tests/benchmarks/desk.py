@@ -18,7 +18,7 @@ from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import PROJECT, Processes
 from tests.benchmarks import processes
 from tests.benchmarks.processes import VALUE, flash_program_ms, key, udp_round_trip_ms
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 NODES = 3
 ROUNDS = 9

@@ -6,7 +6,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests.support import starter_edits
+from tests.support.project import starter_edits
 
 KINDS = "esp32_generic", "esp32_psram"
 EDITS = *starter_edits.SMALL_EDITS, starter_edits.NEW_PART

@@ -3,8 +3,8 @@
 from raft.storage.sector import SECTOR_BYTES
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND
-from tests.support.flash import RamFlash
-from tests.support.solo import SECTORS, Solo, put
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.solo import SECTORS, Solo, put
 
 COMMANDS = 1600
 LIFE = 100_000  # commands, through a ring that holds about 2,600

@@ -18,8 +18,8 @@ from host_tools.client import Client
 from host_tools.config.cluster import Cluster, on_free_ports
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
-from tests.support import clusters
-from tests.support.rolling import wait_until_level
+from tests.support.processes import clusters
+from tests.support.processes.rolling import wait_until_level
 
 VOTERS = 5
 LEARNERS = 25

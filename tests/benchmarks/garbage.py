@@ -52,7 +52,7 @@ def measure() -> dict[str, float]:
             count()
 
     with tempfile.TemporaryDirectory(prefix="raft-garbage-") as folder:
-        boot = (PROJECT / "tests" / "support" / "turns.py").read_bytes() + TIMED
+        boot = (PROJECT / "tests" / "support" / "portable" / "turns.py").read_bytes() + TIMED
         house = Greenhouse(Path(folder), 3, {"boot.py": boot}, SCARCE_HEAP)
         try:
             house.do(lambda: use(house.described.path))

@@ -18,7 +18,7 @@ from pathlib import Path
 from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import PROJECT, Processes
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 NODES = 3
 WARM_UP, CALLS = 20, 200

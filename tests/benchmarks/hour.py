@@ -7,7 +7,7 @@ from host_tools.config.cluster import Cluster, Member
 from host_tools.config.model import CLIENT_PORT, PORT
 from host_tools.folders import FIRMWARE
 from host_tools.simulation import Simulation
-from tests.product import hour
+from tests.product.harness import hour
 
 SECONDS = 3600
 SEED = 1

@@ -14,7 +14,7 @@ from binascii import crc32
 from host_tools.config.free_ports import free_ports
 from host_tools.raftlib import listing, requests
 from raft import Node
-from tests.support.flash import RamFlash
+from tests.support.portable.flash import RamFlash
 
 SIZES = 2000, 20000
 REPEATS = 5

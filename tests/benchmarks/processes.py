@@ -18,7 +18,7 @@ from host_tools.client import Client, ClusterError
 from host_tools.config.cluster import Cluster
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import PROJECT, Processes
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 NODES = 5
 WRITES = 2000

@@ -17,8 +17,8 @@ from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON
 from tests.benchmarks import counted
 from tests.benchmarks.fleet import UP_S, WARM_UP, Counted, write
-from tests.support import clusters
-from tests.support.rolling import wait_until_level
+from tests.support.processes import clusters
+from tests.support.processes.rolling import wait_until_level
 
 NODES = 5
 ROUNDS = 12

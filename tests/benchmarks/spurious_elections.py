@@ -7,7 +7,7 @@ allows. The partitions are used ones, the timeouts the defaults.
 
 from tests.cluster.board import US
 from tests.cluster.simulator import Plan, World
-from tests.support.solo import SECTORS
+from tests.support.portable.solo import SECTORS
 
 HOURS = 1
 SLOW = 16

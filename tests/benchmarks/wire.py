@@ -9,9 +9,9 @@ from raft.members import founders
 from raft.storage.log import Log
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND, EMPTY_BYTES, Message
-from tests.support.flash import RamFlash
-from tests.support.sealing import codec
-from tests.support.solo import put
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.sealing import codec
+from tests.support.portable.solo import put
 
 VOTERS = (1, 2, 3, 4, 5)
 COMMANDS = 200

@@ -25,12 +25,13 @@ from typing import NamedTuple
 
 from host_tools.config import boards
 from host_tools.config.partitions import Partition
-from host_tools.device import bluetooth_memory, firmware_image, romfs
-from host_tools.device.log_parser import Event, parse
+from host_tools.device import romfs
+from host_tools.device.images import bluetooth_memory, firmware_image
+from host_tools.device.messages.log_parser import Event, parse
 from host_tools.virtual.loopback import ADDRESSES
 from tests.boards import boot, images
 from tests.boards.rom import FLASH_BYTES, SYNC_PACKET, Flash, Loader
-from tests.support.needs import need_32_bits, need_micropython
+from tests.support.runner.needs import need_32_bits, need_micropython
 
 POWER_ON = Path(__file__).resolve().parent / "micropython" / "power_on.py"
 HEAP = "256k"  # what power_on.py takes, and all that an ESP32 has for heap and radio (memory.py)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from host_tools.config.boards import FIRMWARE_OFFSETS
 from host_tools.config.partitions import APP
-from host_tools.device import firmware_image, partition_table
+from host_tools.device.images import firmware_image, partition_table
 from tests.boards.rom import REACHED_BYTES, Flash
 
 HEADER_BYTES = 24  # of an image; its second byte counts the segments

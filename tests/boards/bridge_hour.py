@@ -28,7 +28,7 @@ from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.watched import Watched
 from tests.boards.world import HEAP, SCARCE_HEAP
-from tests.support import world_loop
+from tests.support.clients import world_loop
 
 ALONE_S = 10
 SENSOR_MS = 2000

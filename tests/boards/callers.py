@@ -11,10 +11,12 @@ from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
-from host_tools.client import connection, discovery, hints, sync
-from host_tools.ops import quorum
+from host_tools.client import sync
+from host_tools.client.finding import discovery, hints
+from host_tools.client.transport import connection
 from host_tools.ops.deploy import order
 from host_tools.ops.deploy.judging import judge
+from host_tools.ops.membership import quorum
 from host_tools.raftlib import client_codec
 from tests.boards.world import World
 from tests.support.waiting import PATIENCE_S

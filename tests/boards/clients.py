@@ -19,7 +19,7 @@ from pathlib import Path
 from host_tools.client import Client
 from host_tools.config import cluster
 from host_tools.config.cluster import CLIENT_PORT, PORT
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.log_parser import parse
 from host_tools.raftlib import messages
 from tests.boards import callers, deployed
 from tests.boards.callers import Caller
@@ -27,7 +27,7 @@ from tests.boards.fill import OWN
 from tests.boards.watched import Watched
 from tests.boards.world import SCARCE_HEAP, Board, World
 from tests.cluster.scenario import Checker, Faults
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 STEP_MS = 1000
 PATIENCE_MS = 300_000

@@ -18,8 +18,8 @@ from host_tools.ops.deploy.plan import CONFIG, built, config_file, config_of, fi
 from host_tools.toolchain import building
 from tests.boards import images
 from tests.boards.rom import Flash
-from tests.support.keys import SECRET
-from tests.support.needs import need_micropython
+from tests.support.portable.keys import SECRET
+from tests.support.runner.needs import need_micropython
 
 KIND = "esp32_generic"
 CHIP = "esp32"

@@ -8,13 +8,13 @@ from host_tools.client import Client, NotCommitted
 from host_tools.config.board_settings import BoardSettings
 from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.device import heaps
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.log_parser import parse
 from host_tools.toolchain import building
 from tests.boards import callers, deployed
 from tests.boards.board import RELEASED_HEAP
 from tests.boards.greenhouse import START_MS, Greenhouse
 from tests.boards.world import IN_WORLD, Board, World
-from tests.support import raw_http
+from tests.support.clients import raw_http
 
 PASSWORD = deployed.SECRETS.page
 PAGE_PORT = 80

@@ -31,8 +31,8 @@ from tests.boards.station import AccessPoint
 from tests.boards.watched import Watched
 from tests.boards.world import BLOCKING, HEAP, SCARCE_HEAP, World
 from tests.cluster.scenario import HEAL_MS, Checker, Counter, Faults
-from tests.support.dice import Dice
 from tests.support.options import at_least_1, write_figures
+from tests.support.portable.dice import Dice
 
 START_MS = 5000  # of the boards, until somebody writes
 WRITERS = 5

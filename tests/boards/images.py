@@ -13,7 +13,7 @@ from operator import xor
 
 from host_tools.config.boards import FIRMWARE_OFFSETS
 from host_tools.config.partitions import APP, DATA, FAT, NVS, Partition
-from host_tools.device import firmware_image, partition_table
+from host_tools.device.images import firmware_image, partition_table
 from tests.boards.rom import CHECKSUM_SEED, CHIPS, REACHED_BYTES, Flash
 
 APP_OFFSET = 0x10000

@@ -19,7 +19,7 @@ from host_tools.config.cluster import AUTO, on_free_ports
 from host_tools.config.secrets_file import Wifi
 from host_tools.local.supervisor import PROJECT
 from tests.boards.board import Board, several
-from tests.support.clusters import write
+from tests.support.processes.clusters import write
 
 CHIP = "esp32c3"
 KIND = boards.load(f"{CHIP}_generic")

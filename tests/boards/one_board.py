@@ -19,7 +19,7 @@ from host_tools.ops.deploy import plan
 from host_tools.toolchain.memory import plan as memory
 from tests.boards.board import MAC, PROMPT, Board, flashed
 from tests.boards.tools import mpremote
-from tests.support.clusters import give_key
+from tests.support.processes.clusters import give_key
 
 CHIP = "esp32c3"
 KIND = boards.load(f"{CHIP}_generic")

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from host_tools.config.model import BOTH
 from host_tools.device import heaps
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.log_parser import parse
 from tests.boards import deployed
 from tests.boards.board import RELEASED_HEAP
 from tests.boards.radio import boards_of

@@ -5,7 +5,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from host_tools.config.free_ports import free_port
-from host_tools.device import bluetooth_memory
+from host_tools.device.images import bluetooth_memory
 from host_tools.virtual.loopback import ADDRESSES
 from tests.boards import images
 from tests.boards.board import PROMPT, Board, flashed

@@ -7,8 +7,8 @@ from itertools import count
 from pathlib import Path
 
 from host_tools.client import Client, NotCommitted
-from host_tools.device.log_parser import Event, parse
-from host_tools.ops.capacity import Rooms
+from host_tools.device.messages.log_parser import Event, parse
+from host_tools.ops.memory.capacity import Rooms
 from host_tools.raftlib import kv
 from tests.boards import callers
 from tests.boards.callers import Caller

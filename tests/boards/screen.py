@@ -9,7 +9,7 @@ from unittest import mock
 import pyte
 
 from tests.boards.several_boards import PATIENCE_S
-from tests.support import terminals
+from tests.support.processes import terminals
 
 COLUMNS, LINES = 80, 24
 INTERRUPT_S = 3.0

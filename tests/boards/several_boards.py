@@ -15,7 +15,7 @@ from host_tools.config.boards import FIRMWARE_OFFSETS
 from host_tools.config.cluster import LOOPBACK
 from tests.boards.board import Board
 from tests.boards.images import firmware
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 PROJECT = Path(__file__).resolve().parent.parent.parent
 CHIP = "esp32c3"

@@ -18,14 +18,15 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 from host_tools.client import Client, ClusterError
-from host_tools.client.overview import usage_of
+from host_tools.client.reports.overview import usage_of
 from host_tools.config import cluster
 from host_tools.config.model import BOTH, WIFI
 from host_tools.config.target import Target
 from host_tools.device import heaps
 from host_tools.folders import MANUAL_FOLDER
-from host_tools.ops import board_plan, client_boards
+from host_tools.ops import client_boards
 from host_tools.ops.deploy.plan import CONFIG
+from host_tools.ops.memory import board_plan
 from host_tools.toolchain import building
 from host_tools.toolchain.firmware import shared_links
 from host_tools.toolchain.memory import costs

@@ -1,6 +1,6 @@
 """What a board of a world (world.py) has said, and how its memory was, over all its lives."""
 
-from host_tools.device.log_parser import LogParser as Line
+from host_tools.device.messages.log_parser import LogParser as Line
 from host_tools.toolchain.memory import plan as memory
 from host_tools.toolchain.symbols import Symbols
 from tests.boards.board import Memory

@@ -29,8 +29,8 @@ from tests.boards.board import (
     environment,
     lose_power,
 )
-from tests.support.dice import Dice
-from tests.support.needs import need_32_bits
+from tests.support.portable.dice import Dice
+from tests.support.runner.needs import need_32_bits
 
 IN_WORLD, MOVES = POWER_ON.with_name("in_world.py"), POWER_ON.with_name("moves.py")
 BLOCKING = POWER_ON.with_name("blocking.py")

@@ -13,9 +13,9 @@ from tests.cluster.invariants import Violation
 from tests.cluster.life import Life
 from tests.cluster.watched import EagerCompaction, WatchedLog, WatchedMachine, WatchedStore
 from tests.firmware.storage.model import Install, Model, Write
-from tests.support.dice import small
-from tests.support.events import Calls
-from tests.support.flash import SECTOR_BYTES, PowerCut, RamFlash
+from tests.support.portable.dice import small
+from tests.support.portable.events import Calls
+from tests.support.portable.flash import SECTOR_BYTES, PowerCut, RamFlash
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -25,8 +25,8 @@ from tests.cluster.life import configurations
 from tests.cluster.simulator import HEAL_MS, Plan, World, is_sound
 from tests.cluster.watched import EagerCompaction
 from tests.firmware.storage.model import Model
-from tests.support.dice import Dice
-from tests.support.flash import RamFlash
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import RamFlash
 
 BOARDS = 9
 ORDERS = {"remove": admin.REMOVE, "promote": admin.PROMOTE, "transfer": admin.TRANSFER}

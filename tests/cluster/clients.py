@@ -10,7 +10,7 @@ import struct
 from raft import requests
 from raft.state import sessions
 from raft.wire import messages
-from tests.support.sealing import caller
+from tests.support.portable.sealing import caller
 
 # Sockets, the second part of an address; the first is the number of a node or client
 PEERS = 0  # a node's for other nodes

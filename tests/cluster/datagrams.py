@@ -3,7 +3,7 @@
 from raft.wire.messages import EMPTY_BYTES, PEER_BYTES, Message, parse
 from raft.wire.seal import SEAL_BYTES
 from tests.cluster.clients import CLIENT, CLIENTS
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 CUT_OFF = 256  # of a datagram that ends too early: no byte
 

@@ -24,7 +24,7 @@ from raft.wire.messages import (
 )
 from tests.cluster.invariants import FASTEST, Violation, Watch, known_by
 from tests.firmware.storage.model import Install, Model, Write, contents
-from tests.support.flash import SECTOR_BYTES
+from tests.support.portable.flash import SECTOR_BYTES
 
 STILL_US = 2_000_000  # a node stands still at most: faults, and flash that takes its time
 

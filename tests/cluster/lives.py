@@ -5,11 +5,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from host_tools.client import Client, NotCommitted
-from host_tools.client.overview import members_of
+from host_tools.client.reports.overview import members_of
 from host_tools.config.cluster import Cluster
 from tests.cluster.network import Network, recorded
-from tests.support.clusters import free_cluster
-from tests.support.faulty_process import FaultyProcesses
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.faulty_process import FaultyProcesses
 
 NODES = 3
 # Slow elections: what is recorded and replayed must not depend on how busy this machine is.

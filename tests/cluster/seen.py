@@ -5,13 +5,13 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from host_tools.device.story import EVENTS
+from host_tools.device.messages.story import EVENTS
 from host_tools.ui.web.history import Record
 from host_tools.ui.web.scenario_report import as_page
 from host_tools.virtual.trace_records import Teller
 from tests.cluster.board import PEERS, US, Board
 from tests.cluster.simulator import World
-from tests.support.events import Calls
+from tests.support.portable.events import Calls
 
 SLOW = 20  # times as slow as it was
 HELP = "write the run into a page to look at (manual/first-app.md)"

@@ -25,9 +25,9 @@ from tests.cluster.clients import CLIENT, CLIENTS, PEERS, Client, Watcher
 from tests.cluster.datagrams import describe, garbled, spoilt_at
 from tests.cluster.invariants import Violation, Watch
 from tests.cluster.outsider import Outsider
-from tests.support.dice import Dice
-from tests.support.flash import SECTOR_BYTES, PowerCut, RamFlash
-from tests.support.keys import SECRET
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import SECTOR_BYTES, PowerCut, RamFlash
+from tests.support.portable.keys import SECRET
 
 HEAL_MS = 5000
 MAILBOX = 6  # datagrams that a socket of lwIP keeps

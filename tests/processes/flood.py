@@ -27,9 +27,9 @@ from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.local.supervisor import PROJECT, Processes
 from host_tools.raftlib import messages
 from tests.cluster.lives import PATIENCE_S, calm_cluster, live, wait_for_leader
-from tests.support import sealing
-from tests.support.clusters import INTERPRETERS
-from tests.support.rolling import wait_until_level
+from tests.support.portable import sealing
+from tests.support.processes.clusters import INTERPRETERS
+from tests.support.processes.rolling import wait_until_level
 
 PER_S = 5000
 STEP_S = 0.002  # between two handfuls of datagrams

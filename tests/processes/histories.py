@@ -34,9 +34,9 @@ from tests.cluster.network import Network
 from tests.cluster.recording import Recorder
 from tests.cluster.workers import CLIENTS, everyone
 from tests.processes.nemesis import NETWORK_S, ORDER_S, STOPPED_S, Nemesis
-from tests.support.clusters import free_cluster, write
-from tests.support.faulty_process import FaultyProcesses
 from tests.support.options import interpreter, write_figures
+from tests.support.processes.clusters import free_cluster, write
+from tests.support.processes.faulty_process import FaultyProcesses
 
 NODES = 5
 SESSION_S = 1  # so short that sessions are replaced, and expire, whenever there is no leader

@@ -18,8 +18,8 @@ from typing import Generic, TypeVar
 
 from host_tools.client import Client, ClusterError
 from host_tools.config.cluster import Cluster
-from host_tools.device import log_parser
-from host_tools.device.log_parser import Event
+from host_tools.device.messages import log_parser
+from host_tools.device.messages.log_parser import Event
 from host_tools.local.launcher import FLASH_FILE, state_folder
 from host_tools.local.supervisor import Processes
 from tests.cluster.network import CLIENTS, Network, Weather

@@ -13,7 +13,7 @@ from host_tools.config import keys
 from host_tools.config.cluster import on_free_ports
 from host_tools.folders import FIRMWARE
 from host_tools.local import launcher
-from tests.support.clusters import INTERPRETERS, write
+from tests.support.processes.clusters import INTERPRETERS, write
 from tests.support.waiting import PATIENCE_S, until
 
 LOCAL, LIBRARY = "local", "library"

@@ -3,10 +3,10 @@
     python -m tests.processes.soak --minutes 10 --seed 1 --interpreter micropython-i386
 
 Three boards run firmware/main.py with a watchdog and a program that uses what a node gives it
-(support/programs/busy.py). Two clients write and one reads. Meanwhile any function of the firmware
-raises something at its next call, tasks of the program do, the program runs into an endless loop or
-takes all memory but a few KB, processes are killed or stand still for longer than the watchdog
-allows, or for less, and flash can't be programmed or erased. Then that ends, and
+(support/processes/programs/busy.py). Two clients write and one reads. Meanwhile any function of the
+firmware raises something at its next call, tasks of the program do, the program runs into an
+endless loop or takes all memory but a few KB, processes are killed or stand still for longer than
+the watchdog allows, or for less, and flash can't be programmed or erased. Then that ends, and
 
 - all nodes have all that was committed within SETTLE_S, and the same leader;
 - nothing that was acknowledged is lost or done twice, and no read has seen an older value;
@@ -30,9 +30,9 @@ from typing import Any
 from host_tools.client import Client, ClusterError
 from host_tools.config.cluster import Cluster
 from host_tools.local.launcher import CPYTHON
-from tests.support.clusters import free_cluster
-from tests.support.killing import Writer
-from tests.support.life import QUICK, Life, environment_of
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.killing import Writer
+from tests.support.processes.life import QUICK, Life, environment_of
 
 NODES = 3
 WRITERS = 2

@@ -11,8 +11,8 @@ from click.testing import Result
 
 from host_tools.client import Refused, operations
 from host_tools.local import launcher
-from tests.support.backups import raftctl
-from tests.support.local_cluster import LocalCluster
+from tests.support.clients.backups import raftctl
+from tests.support.processes.local_cluster import LocalCluster
 from tests.support.waiting import PATIENCE_S
 
 STATE_KB = 32

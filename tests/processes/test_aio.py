@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from host_tools.aio import AsyncClient, ClusterError, Unknown
-from host_tools.client import limiter
+from host_tools.client.transport import limiter
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from host_tools.raftlib import sessions
-from tests.support.clusters import INTERPRETERS, free_cluster
-from tests.support.founded import until_founded
+from tests.support.processes.clusters import INTERPRETERS, free_cluster
+from tests.support.processes.founded import until_founded
 
 pytestmark = pytest.mark.slow
 

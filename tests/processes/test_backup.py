@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import Client, Unknown, expiring, snapshot
-from host_tools.client.protocol import Exchange
+from host_tools.client.transport.protocol import Exchange
 from host_tools.config import export_file
 from host_tools.raftlib import expiry, kv
 from tests.processes.store import STATE_KB, Store, after_reading
-from tests.support.backups import AWKWARD, Sequence, raftctl, values_in, values_of
-from tests.support.clusters import free_cluster
+from tests.support.clients.backups import AWKWARD, Sequence, raftctl, values_in, values_of
+from tests.support.processes.clusters import free_cluster
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow

@@ -7,12 +7,12 @@ import pytest
 
 from host_tools.client import Client, Unknown, locks
 from host_tools.config import export_file
-from host_tools.ops.fencing import GAP
+from host_tools.ops.backup.fencing import GAP
+from host_tools.ops.backup.restore import Import
 from host_tools.ops.locked_command import LockedCommand
-from host_tools.ops.restore import Import
 from tests.processes.store import STATE_KB, Store, after_reading
-from tests.support.backups import values_in, values_of
-from tests.support.clusters import free_cluster
+from tests.support.clients.backups import values_in, values_of
+from tests.support.processes.clusters import free_cluster
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

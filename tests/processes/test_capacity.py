@@ -20,8 +20,8 @@ from host_tools.config.cluster import AUTO
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from host_tools.raftlib import messages
-from tests.support.clusters import free_cluster, write
-from tests.support.founded import until_founded
+from tests.support.processes.clusters import free_cluster, write
+from tests.support.processes.founded import until_founded
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

@@ -10,7 +10,7 @@ import pytest
 from host_tools.folders import FIRMWARE
 from host_tools.local.launcher import CPYTHON, interpreter_command
 from tests.processes.one_node import each_interpreter
-from tests.support.keys import SECRET
+from tests.support.portable.keys import SECRET
 from tests.support.waiting import PATIENCE_S
 
 pytestmark = [

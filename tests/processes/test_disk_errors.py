@@ -6,8 +6,8 @@ import sys
 import pytest
 
 from host_tools.client import Client, ClusterError
-from tests.support.backups import values_of
-from tests.support.versions import Nodes, cluster_of
+from tests.support.clients.backups import values_of
+from tests.support.processes.versions import Nodes, cluster_of
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

@@ -5,8 +5,8 @@ from functools import partial
 import pytest
 
 from host_tools.client import Client, Gone, Unknown
-from tests.support.backups import raftctl
-from tests.support.versions import cluster_of, next_change
+from tests.support.clients.backups import raftctl
+from tests.support.processes.versions import cluster_of, next_change
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow

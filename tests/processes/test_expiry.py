@@ -9,9 +9,9 @@ from host_tools.aio import AsyncClient
 from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
-from tests.support.clusters import free_cluster
-from tests.support.founded import until_founded
-from tests.support.node_process import each_interpreter
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.founded import until_founded
+from tests.support.processes.node_process import each_interpreter
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

@@ -9,7 +9,7 @@ import pytest
 
 from host_tools.client import Client
 from tests.processes.flood import running
-from tests.support.clusters import INTERPRETERS
+from tests.support.processes.clusters import INTERPRETERS
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ import pytest
 from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON
 from raft.node.server.service import MAX_REQUEST
-from tests.support.clusters import INTERPRETERS, free_cluster
-from tests.support.life import QUICK, Life, environment_of
+from tests.support.processes.clusters import INTERPRETERS, free_cluster
+from tests.support.processes.life import QUICK, Life, environment_of
 
 pytestmark = pytest.mark.slow
 

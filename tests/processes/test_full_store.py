@@ -8,8 +8,8 @@ import pytest
 from host_tools.client import NotCommitted, Refused
 from host_tools.config.cluster import flash_kb_needed, on_free_ports
 from raft.consensus.membership import STEADY
-from tests.support.clusters import write
-from tests.support.versions import KB, Nodes, cluster_of
+from tests.support.processes.clusters import write
+from tests.support.processes.versions import KB, Nodes, cluster_of
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

@@ -10,15 +10,15 @@ import pytest
 
 from host_tools.client import Client
 from host_tools.config.cluster import Cluster
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.log_parser import parse
 from host_tools.local.launcher import FLASH_FILE, state_folder
 from host_tools.local.replay import replay
 from host_tools.local.supervisor import Processes
 from host_tools.virtual.habits import HABITS
 from host_tools.virtual.lwip import MOST_BYTES
-from tests.support.clusters import INTERPRETERS, free_cluster, write
-from tests.support.founded import until_founded
-from tests.support.killing import (
+from tests.support.processes.clusters import INTERPRETERS, free_cluster, write
+from tests.support.processes.founded import until_founded
+from tests.support.processes.killing import (
     SETTLE_S,
     Writer,
     kill_at_random,

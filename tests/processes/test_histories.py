@@ -16,7 +16,7 @@ from tests.cluster.recording import READINGS, SHARES
 from tests.cluster.workers import CHILDREN, THREADS
 from tests.processes import histories
 from tests.processes.histories import Run, keep, record, verdict
-from tests.support.faulty_process import FaultyProcesses
+from tests.support.processes.faulty_process import FaultyProcesses
 
 pytestmark = pytest.mark.slow
 

@@ -12,16 +12,17 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from host_tools.aio import AsyncClient
-from host_tools.client import Client, Refused, run_request, schedules
+from host_tools.client import Client, Refused, run_request
+from host_tools.client.reports import schedules
 from host_tools.config.cluster import on_free_ports
 from host_tools.local import launcher
 from host_tools.local.supervisor import Processes
-from host_tools.ops.salvage import replay
+from host_tools.ops.backup.salvage import replay
 from raft.app.daytime import clock
 from raft.app.schedules import ledger
 from tests.support import waiting
-from tests.support.backups import raftctl, values_in
-from tests.support.clusters import INTERPRETERS, free_cluster
+from tests.support.clients.backups import raftctl, values_in
+from tests.support.processes.clusters import INTERPRETERS, free_cluster
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow

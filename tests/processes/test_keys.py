@@ -15,9 +15,9 @@ from host_tools.config import cluster, keys, secrets_file
 from host_tools.local import launcher
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
-from tests.support.clusters import free_cluster, tells, write
-from tests.support.local_cluster import LocalCluster
-from tests.support.rolling import Writers, restart_in_turn, wait_until_level
+from tests.support.processes.clusters import free_cluster, tells, write
+from tests.support.processes.local_cluster import LocalCluster
+from tests.support.processes.rolling import Writers, restart_in_turn, wait_until_level
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow

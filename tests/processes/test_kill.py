@@ -10,8 +10,8 @@ from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON, FLASH_FILE, state_folder
 from host_tools.local.replay import replay
 from host_tools.local.supervisor import Processes
-from tests.support.clusters import free_cluster
-from tests.support.killing import (
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.killing import (
     SETTLE_S,
     Writer,
     kill_at_random,
@@ -19,7 +19,7 @@ from tests.support.killing import (
     settled_commit,
     writing,
 )
-from tests.support.needs import need_micropython
+from tests.support.runner.needs import need_micropython
 
 pytestmark = pytest.mark.slow
 

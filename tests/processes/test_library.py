@@ -15,10 +15,10 @@ from click.testing import CliRunner
 from host_tools import manual, micropython
 from host_tools.cli import main
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
-from tests.support.clusters import give_key
-from tests.support.keys import SECRET
-from tests.support.node_process import PATIENCE_S, Process
 from tests.support.packages import served
+from tests.support.portable.keys import SECRET
+from tests.support.processes.clusters import give_key
+from tests.support.processes.node_process import PATIENCE_S, Process
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")

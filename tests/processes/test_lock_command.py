@@ -16,9 +16,9 @@ from host_tools.cli.options import NOT_COMMITTED, NOT_POSSIBLE
 from host_tools.client import Client, Refused
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
-from tests.support.clusters import free_cluster, give_key
-from tests.support.node_process import PROJECT, Process
-from tests.support.terminals import on_terminal
+from tests.support.processes.clusters import free_cluster, give_key
+from tests.support.processes.node_process import PROJECT, Process
+from tests.support.processes.terminals import on_terminal
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = [

@@ -14,7 +14,7 @@ from host_tools import manual
 from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
-from tests.support.clusters import free_cluster, write
+from tests.support.processes.clusters import free_cluster, write
 from tests.support.waiting import PATIENCE_S, until
 
 ELECTION_MS = (2000, 4000)  # a busy machine must not cause an election, or end a transfer

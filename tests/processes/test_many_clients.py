@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import Client, NotCommitted, Unknown
-from host_tools.client.pending import Request, Steps
+from host_tools.client.transport.pending import Request, Steps
 from host_tools.config.cluster import Cluster
 from host_tools.raftlib import messages, requests, sessions
-from tests.support.crowded import PATIENCE_S, running
-from tests.support.sealing import caller
+from tests.support.portable.sealing import caller
+from tests.support.processes.crowded import PATIENCE_S, running
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

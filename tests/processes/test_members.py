@@ -10,14 +10,14 @@ from typing import Any
 import pytest
 
 from host_tools.client import Client, Unknown
-from host_tools.client.membership import Membership
+from host_tools.client.reports.membership import Membership
 from host_tools.config.cluster import Dead, load
 from host_tools.config.edit import add_node
 from host_tools.config.free_ports import free_port
 from host_tools.local.launcher import CPYTHON
-from tests.support.clusters import INTERPRETERS, free_cluster, write
-from tests.support.founded import until_founded
-from tests.support.local_cluster import LocalCluster
+from tests.support.processes.clusters import INTERPRETERS, free_cluster, write
+from tests.support.processes.founded import until_founded
+from tests.support.processes.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ import pytest
 
 from host_tools.config.cluster import LOOPBACK, Cluster
 from tests.cluster.network import CLIENTS, Network, Weather
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 MANY = 100
 ARRIVAL_S = 10.0

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.versions import cluster_of
+from tests.support.processes.versions import cluster_of
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,8 @@ from host_tools.client import Client
 from host_tools.config.cluster import Cluster
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
-from tests.support.clusters import free_cluster
-from tests.support.rolling import Writers, restart_in_turn, wait_until_level
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.rolling import Writers, restart_in_turn, wait_until_level
 
 pytestmark = pytest.mark.slow
 

@@ -6,8 +6,8 @@ from click.testing import CliRunner
 from host_tools.cli import main
 from host_tools.local.launcher import FLASH_FILE, state_folder
 from host_tools.raftlib import NOTE_FILE
-from tests.support.backups import AWKWARD, raftctl, values_of
-from tests.support.versions import cluster_of
+from tests.support.clients.backups import AWKWARD, raftctl, values_of
+from tests.support.processes.versions import cluster_of
 
 
 def fill_and_damage(nodes, *damaged):

@@ -10,9 +10,9 @@ from host_tools.config import cluster, keys
 from host_tools.ops.deploy.checks import settings as deployment
 from host_tools.toolchain.analysis.estimate import describe
 from raft.remote import blocking
-from tests.support.backups import raftctl
-from tests.support.bridged import need_mosquitto, rigged
-from tests.support.projects import HEAD
+from tests.support.clients.backups import raftctl
+from tests.support.processes.bridged import need_mosquitto, rigged
+from tests.support.project.projects import HEAD
 
 pytestmark = pytest.mark.slow
 

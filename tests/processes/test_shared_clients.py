@@ -12,7 +12,7 @@ import pytest
 from host_tools.aio import AsyncClient
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.client import Client, NotCommitted
-from tests.support.crowded import PATIENCE_S, running
+from tests.support.processes.crowded import PATIENCE_S, running
 
 pytestmark = [
     pytest.mark.slow,

@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.local.launcher import CPYTHON
 from tests.processes.soak import FAULTS, soak
-from tests.support.clusters import INTERPRETERS
+from tests.support.processes.clusters import INTERPRETERS
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,8 @@ import pytest
 
 from host_tools.client import Client
 from host_tools.local.supervisor import PROJECT
-from tests.support.backups import AWKWARD, raftctl, values_in, values_of
-from tests.support.versions import KB, ClientProcess, cluster_of
+from tests.support.clients.backups import AWKWARD, raftctl, values_in, values_of
+from tests.support.processes.versions import KB, ClientProcess, cluster_of
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow

@@ -17,8 +17,8 @@ from host_tools.client.watch import Change, Watch
 from host_tools.config.cluster import Cluster
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import PROJECT, Processes
-from tests.support.clusters import INTERPRETERS, free_cluster
-from tests.support.founded import until_founded
+from tests.support.processes.clusters import INTERPRETERS, free_cluster
+from tests.support.processes.founded import until_founded
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow

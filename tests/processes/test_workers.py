@@ -7,14 +7,14 @@ from contextlib import suppress
 
 import pytest
 
-from host_tools.client.connection import Asking
-from host_tools.client.protocol import Exchange
-from host_tools.client.session import Session
+from host_tools.client.transport.connection import Asking
+from host_tools.client.transport.protocol import Exchange
+from host_tools.client.transport.session import Session
 from tests.cluster import recording, workers
 from tests.cluster.history import ADD
 from tests.cluster.recording import Recorder
 from tests.processes.histories import verdict, wait_until_up
-from tests.support.crowded import running
+from tests.support.processes.crowded import running
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

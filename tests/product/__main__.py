@@ -17,10 +17,10 @@ from functools import partial
 from pathlib import Path
 
 from host_tools.folders import FIRMWARE
-from tests.product import pump_seeds, reach, seeds
 from tests.product.generated import seeds as generated_seeds
 from tests.product.generated.mutants import GENERATED_MUTANTS
-from tests.product.mutants import MUTANTS, PUMP_MUTANTS
+from tests.product.harness import pump_seeds, reach, seeds
+from tests.product.harness.mutants import MUTANTS, PUMP_MUTANTS
 from tests.support.options import at_least_1, range_of_seeds, write_figures
 from tests.support.pool import processes
 

@@ -9,11 +9,11 @@ import sys
 from pathlib import Path
 from random import Random
 
-from tests.product import pump_seeds, seeds
 from tests.product.generated import seeds as generated_seeds
 from tests.product.generated.mutants import GENERATED_MUTANTS
-from tests.product.mutants import MUTANTS
-from tests.product.plan import Plan
+from tests.product.harness import pump_seeds, seeds
+from tests.product.harness.mutants import MUTANTS
+from tests.product.harness.plan import Plan
 from tests.support.options import at_least_1, write_figures
 from tests.support.pool import processes
 

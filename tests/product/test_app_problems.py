@@ -2,11 +2,12 @@
 
 import pytest
 
-from host_tools.ops import restore, survey, verdict
+from host_tools.ops.backup import restore
+from host_tools.ops.diagnosis import survey, verdict
 from host_tools.testing import Project
-from tests.product.scenes import running, until
+from tests.product.harness.scenes import running, until
 from tests.product.test_schedules import call
-from tests.support import projects
+from tests.support.project import projects
 
 FAILS = """
     import asyncio

@@ -11,8 +11,8 @@ from tests.product.comparison.differences import REPETITIONS, compare
 from tests.product.comparison.intended import Change
 from tests.product.comparison.seeds import repetition, scenario_of
 from tests.product.comparison.versions import CHECKOUT, Version
-from tests.support import sample
 from tests.support.release import RELEASE_COMMIT, RELEASE_VERSION
+from tests.support.runner import sample
 
 CALM = replace(scenario_of(1), events=[])
 # For an app: its right text, a wrong one, and the differences that this must cause

@@ -2,10 +2,10 @@
 
 import pytest
 
-from host_tools.ops import survey
+from host_tools.ops.diagnosis import survey
 from host_tools.testing import Project
-from tests.product.scenes import running, until
-from tests.support import projects
+from tests.product.harness.scenes import running, until
+from tests.support.project import projects
 
 READ = """
     import asyncio, machine

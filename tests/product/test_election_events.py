@@ -5,9 +5,9 @@ from types import ModuleType
 
 import pytest
 
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.log_parser import parse
 from host_tools.raftlib import board_requests, messages
-from tests.product.scenes import running, until
+from tests.product.harness.scenes import running, until
 
 
 def events(pump, name):

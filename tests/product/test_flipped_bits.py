@@ -2,9 +2,9 @@
 
 from contextlib import contextmanager
 
-from host_tools.ops import survey
+from host_tools.ops.diagnosis import survey
 from host_tools.testing import Project
-from tests.support import projects
+from tests.support.project import projects
 
 TABLE = "x" + "0" * 600
 COPYING = """

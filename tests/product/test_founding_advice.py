@@ -5,15 +5,17 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.client import NotCommitted, Unknown, schedules
-from host_tools.client.status import Status, parsed
-from host_tools.ops import doctor, findings, foundings, health, majority
+from host_tools.client import NotCommitted, Unknown
+from host_tools.client.reports import schedules
+from host_tools.client.reports.status import Status, parsed
+from host_tools.ops import doctor
+from host_tools.ops.backup.salvage import replay
 from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.outcome import DeployError
+from host_tools.ops.diagnosis import findings, foundings, health, majority
+from host_tools.ops.diagnosis.survey import Survey
 from host_tools.ops.ota import Reached
-from host_tools.ops.salvage import replay
-from host_tools.ops.survey import Survey
-from tests.product.sites import site_of
+from tests.product.harness.sites import site_of
 from tests.product.test_foundings import begin_afresh, grow
 
 

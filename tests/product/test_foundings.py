@@ -6,8 +6,8 @@ import pytest
 
 from host_tools.client import ClusterError, NotCommitted
 from host_tools.folders import FIRMWARE
-from host_tools.ops import verdict
-from tests.product.sites import Site, site_of
+from host_tools.ops.diagnosis import verdict
+from tests.product.harness.sites import Site, site_of
 
 
 @pytest.fixture

@@ -3,9 +3,9 @@
 import pytest
 
 from host_tools.client import NotCommitted
-from host_tools.ops import verdict
+from host_tools.ops.diagnosis import verdict
 from host_tools.simulation import pins
-from tests.product.scenes import SIX, running, said, until
+from tests.product.harness.scenes import SIX, running, said, until
 
 pytestmark = pytest.mark.slow
 

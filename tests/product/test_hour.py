@@ -5,8 +5,8 @@ from functools import partial
 import pytest
 
 from host_tools.virtual.habits import HABITS
-from tests.product import hour
-from tests.product.mutants import edited
+from tests.product.harness import hour
+from tests.product.harness.mutants import edited
 
 pytestmark = pytest.mark.slow
 

@@ -4,12 +4,12 @@ from itertools import pairwise
 
 import pytest
 
-from host_tools.client import schedules
-from host_tools.ops import verdict
+from host_tools.client.reports import schedules
+from host_tools.ops.diagnosis import verdict
 from host_tools.raftlib import control
-from tests.product import orders
-from tests.product.observers import relay_periods
-from tests.product.scenes import SIX, running, said, until
+from tests.product.harness import orders
+from tests.product.harness.observers import relay_periods
+from tests.product.harness.scenes import SIX, running, said, until
 
 pytestmark = pytest.mark.slow
 KEY = b"_jobs/pump"

@@ -6,9 +6,9 @@ from random import Random
 import pytest
 
 from host_tools.client import ClusterError
-from host_tools.ops.jobs import summaries
-from tests.product.observers import RELAY, relay_periods
-from tests.product.scenes import STEADY, running, said, settled_holder, until
+from host_tools.ops.diagnosis.jobs import summaries
+from tests.product.harness.observers import RELAY, relay_periods
+from tests.product.harness.scenes import STEADY, running, said, settled_holder, until
 
 BOARDS = pytest.mark.parametrize("nodes, has_client", [(3, False), (1, True)])
 

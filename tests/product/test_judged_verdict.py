@@ -8,7 +8,7 @@ from host_tools.raftlib import verdict
 from tests.product.generated import heating
 from tests.product.generated.apps import App
 from tests.product.generated.garden import Garden
-from tests.product.mutants import edited
+from tests.product.harness.mutants import edited
 
 pytestmark = pytest.mark.slow
 

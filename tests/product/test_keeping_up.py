@@ -10,7 +10,7 @@ from host_tools.config.cluster import flash_kb_needed
 from host_tools.folders import FIRMWARE
 from host_tools.simulation import Simulation
 from raft.wire.messages import MAX_DATA
-from tests.product.pump import cluster
+from tests.product.harness.pump import cluster
 
 pytestmark = pytest.mark.slow
 

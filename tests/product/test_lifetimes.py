@@ -1,7 +1,7 @@
 """Locks and keys that expire, in a cluster that is otherwise quiet."""
 
 from raft.state.sessions import CHECKPOINT_S
-from tests.product.scenes import running, said, until
+from tests.product.harness.scenes import running, said, until
 
 
 def restart(pump):

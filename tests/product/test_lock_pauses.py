@@ -5,10 +5,10 @@ from contextlib import contextmanager, suppress
 import pytest
 
 from host_tools.client import NotCommitted, Refused, jobs
-from host_tools.ops import pauses
+from host_tools.ops.backup import pauses
 from host_tools.raftlib import hold_format
-from tests.product import orders
-from tests.product.scenes import SIX, running, said, until
+from tests.product.harness import orders
+from tests.product.harness.scenes import SIX, running, said, until
 from tests.product.test_rules import started
 
 ZONES = """

@@ -2,8 +2,8 @@
 
 import pytest
 
-from host_tools.device.log_parser import parse
-from tests.product.scenes import STEADY, running, said, settled_holder, until
+from host_tools.device.messages.log_parser import parse
+from tests.product.harness.scenes import STEADY, running, said, settled_holder, until
 
 RUN = """
 @node.schedule("%s", every_s=7200, lock=%r, resume=True, ttl_s=%d)

@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.folders import FIRMWARE
 from raft.storage.sector import HEADER_BYTES, SECTOR_BYTES
-from tests.product.sites import site_of
+from tests.product.harness.sites import site_of
 
 pytestmark = pytest.mark.slow
 

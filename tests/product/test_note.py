@@ -5,7 +5,7 @@ import pytest
 from host_tools.folders import FIRMWARE
 from raft.storage.recovery import read_note
 from raft.storage.sector import SECTOR_BYTES
-from tests.product.sites import site_of
+from tests.product.harness.sites import site_of
 
 NOTE_AT = 12
 PAUSE_S = 32  # until the next checkpoint, at the latest

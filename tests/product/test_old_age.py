@@ -10,8 +10,8 @@ from host_tools.folders import FIRMWARE
 from host_tools.raftlib import capacity
 from host_tools.simulation import Simulation
 from raft.version import STATE_VERSION
-from tests.product.mutants import MUTANTS, edited
-from tests.product.pump import cluster
+from tests.product.harness.mutants import MUTANTS, edited
+from tests.product.harness.pump import cluster
 
 VALUES = {b"table/%d" % i: b"%04d" % i * 250 for i in range(28)}
 UNEDITED = edited(())

@@ -4,8 +4,8 @@ from random import Random
 
 import pytest
 
-from tests.product.scenes import running, said, until
-from tests.support import sample
+from tests.product.harness.scenes import running, said, until
+from tests.support.runner import sample
 
 pytestmark = pytest.mark.slow
 

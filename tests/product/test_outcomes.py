@@ -12,12 +12,12 @@ import pytest
 from host_tools.client import NotCommitted, Refused, Unknown
 from host_tools.config import export_file, keys
 from host_tools.folders import FIRMWARE
-from host_tools.ops.restore import Import, exported
+from host_tools.ops.backup.restore import Import, exported
 from host_tools.raftlib import access, seal
-from tests.product.mutants import edited
-from tests.product.replicas import state_of
-from tests.product.scenes import running, said, until
-from tests.product.sites import site_of
+from tests.product.harness.mutants import edited
+from tests.product.harness.replicas import state_of
+from tests.product.harness.scenes import running, said, until
+from tests.product.harness.sites import site_of
 
 pytestmark = pytest.mark.slow
 HEAPS = pytest.mark.parametrize("is_small", [True, False], ids=["small", "large"])

@@ -11,9 +11,9 @@ import pytest
 
 from host_tools.local.supervisor import PROJECT
 from host_tools.raftlib import limits
-from tests.product import bounds, reach
-from tests.product.plan import Plan
-from tests.product.seeds import simulate
+from tests.product.harness import bounds, reach
+from tests.product.harness.plan import Plan
+from tests.product.harness.seeds import simulate
 
 SEEDS = range(1, reach.SEEDS + 1)
 REPLAY = "python -m tests.product --seed %d --trace"

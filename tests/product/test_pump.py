@@ -3,11 +3,11 @@
 import pytest
 
 from host_tools.simulation import Simulation
-from tests.product.mutants import PUMP_MUTANTS, edited
-from tests.product.observers import RELAY, relay_overlap, relay_periods
-from tests.product.pump import BOOT_MS, CLIENT, Pump, cluster
-from tests.product.pump_seeds import simulate
-from tests.product.scenes import STEADY, running, said, settled_holder, until
+from tests.product.harness.mutants import PUMP_MUTANTS, edited
+from tests.product.harness.observers import RELAY, relay_overlap, relay_periods
+from tests.product.harness.pump import BOOT_MS, CLIENT, Pump, cluster
+from tests.product.harness.pump_seeds import simulate
+from tests.product.harness.scenes import STEADY, running, said, settled_holder, until
 
 
 def ms_until_successor(pump, holder):

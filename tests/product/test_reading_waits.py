@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.product.scenes import SIX, running, said, until
+from tests.product.harness.scenes import SIX, running, said, until
 
 EXCLUSIVE = 'exclusive("pump")'
 HOURLY = 'schedule("pump", every_s=3600)'

@@ -7,9 +7,9 @@ import pytest
 from host_tools import manual
 from host_tools.simulation import Simulation
 from host_tools.testing import Project
-from tests.product.scenes import running, said, until
+from tests.product.harness.scenes import running, said, until
 from tests.product.test_schedules import blackout, call
-from tests.support import projects
+from tests.support.project import projects
 
 MAX_AGE_S = 20
 PROGRAM = f"""

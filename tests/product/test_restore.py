@@ -3,9 +3,9 @@
 import pytest
 
 from host_tools.config import export_file
-from host_tools.ops.restore import Import, exported
-from tests.product.observers import relay_periods
-from tests.product.scenes import SIX, running, until
+from host_tools.ops.backup.restore import Import, exported
+from tests.product.harness.observers import relay_periods
+from tests.product.harness.scenes import SIX, running, until
 
 pytestmark = pytest.mark.slow
 APP = """

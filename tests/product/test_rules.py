@@ -6,10 +6,10 @@ import pytest
 
 from host_tools.client import NotCommitted, Refused, Unknown, jobs
 from host_tools.folders import FIRMWARE
-from tests.product import orders
 from tests.product.generated.apps import App, Program, Step
 from tests.product.generated.garden import Garden
-from tests.product.scenes import SIX, STEADY, running, said, until
+from tests.product.harness import orders
+from tests.product.harness.scenes import SIX, STEADY, running, said, until
 from tests.product.test_schedules import blackout, call, lengths_s, periods, record, watering
 
 QUEUE = """

@@ -2,10 +2,10 @@
 
 import pytest
 
-from host_tools.client import schedules
+from host_tools.client.reports import schedules
 from host_tools.simulation import pins
-from tests.product.observers import relay_periods
-from tests.product.scenes import SIX, STEADY, running, said, set_date, until
+from tests.product.harness.observers import relay_periods
+from tests.product.harness.scenes import SIX, STEADY, running, said, set_date, until
 
 pytestmark = pytest.mark.slow
 

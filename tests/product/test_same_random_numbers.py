@@ -1,6 +1,6 @@
 """Boards whose random number generators give the same numbers."""
 
-from tests.product.scenes import running, said, until
+from tests.product.harness.scenes import running, said, until
 
 COUNTING = """
 import raft.interpreter

@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.testing import Project
-from tests.support import projects
+from tests.support.project import projects
 
 PAGE = (MANUAL_FOLDER / "schedules.md").read_text(encoding="utf-8")
 DOSE, IRRIGATION, PROGRAMS = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)

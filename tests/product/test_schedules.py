@@ -5,11 +5,12 @@ from random import Random
 
 import pytest
 
-from host_tools.client import ClusterError, schedules
+from host_tools.client import ClusterError
+from host_tools.client.reports import schedules
 from host_tools.simulation import pins
-from tests.product.mutants import edited
-from tests.product.observers import relay_periods
-from tests.product.scenes import SIX, running, said, set_date, until
+from tests.product.harness.mutants import edited
+from tests.product.harness.observers import relay_periods
+from tests.product.harness.scenes import SIX, running, said, set_date, until
 
 KEY = b"_jobs/pump"
 BOARDS = pytest.mark.parametrize("nodes, has_client", [(3, False), (1, True)])

@@ -5,9 +5,9 @@ from itertools import pairwise
 import pytest
 
 from host_tools.simulation.hardware import DEAF, FOR_EVER_MS, NO_ADDRESS, NO_JOIN, WEDGED
-from tests.product.observers import RELAY, relay_periods
-from tests.product.pump import CLIENT
-from tests.product.scenes import STEADY, running, said, settled_holder, until
+from tests.product.harness.observers import RELAY, relay_periods
+from tests.product.harness.pump import CLIENT
+from tests.product.harness.scenes import STEADY, running, said, settled_holder, until
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ from contextlib import contextmanager, suppress
 import pytest
 
 from host_tools.client import ClusterError
-from host_tools.ops import restore
-from tests.product.scenes import running, until
+from host_tools.ops.backup import restore
+from tests.product.harness.scenes import running, until
 
 MAX_AGE_S = 20
 PROGRAM = f"""

@@ -4,9 +4,9 @@ import pytest
 
 from host_tools.folders import FIRMWARE
 from host_tools.simulation import Simulation
-from tests.product.observers import RELAY, relay_overlap, relay_periods
-from tests.product.pump import Pump, cluster
-from tests.support import sample
+from tests.product.harness.observers import RELAY, relay_overlap, relay_periods
+from tests.product.harness.pump import Pump, cluster
+from tests.support.runner import sample
 
 pytestmark = pytest.mark.slow
 

@@ -6,8 +6,8 @@ from contextlib import contextmanager
 import pytest
 
 from host_tools import manual
-from host_tools.ops import verdict
-from tests.product.scenes import running, said, until
+from host_tools.ops.diagnosis import verdict
+from tests.product.harness.scenes import running, said, until
 
 PAGE = manual.markdown("library", "state-machines")
 SCRIPT = re.findall(r"```python\n(.*?)node.run\(\)", PAGE, re.S)[0]

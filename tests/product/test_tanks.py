@@ -6,7 +6,7 @@ from host_tools.raftlib import history, hold_format, ledger
 from raft.node.server import vetoes
 from tests.product.generated import tanks
 from tests.product.generated.tanks import FILL_S, LASTING, MAX_ON_S, Tank, simulate
-from tests.product.scenes import said
+from tests.product.harness.scenes import said
 
 PLOTS = tanks.stuck, tanks.sticks_at_times, tanks.writes, tanks.deletion
 

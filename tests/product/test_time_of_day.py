@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from tests.product.scenes import SIX, running, said, until
+from tests.product.harness.scenes import SIX, running, said, until
 
 APP = "node.utc()"
 

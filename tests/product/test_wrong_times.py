@@ -2,10 +2,10 @@
 
 import pytest
 
-from host_tools.client import schedules
-from host_tools.ops import verdict
-from tests.product.observers import relay_periods
-from tests.product.scenes import SIX, running, said, set_date, until
+from host_tools.client.reports import schedules
+from host_tools.ops.diagnosis import verdict
+from tests.product.harness.observers import relay_periods
+from tests.product.harness.scenes import SIX, running, said, set_date, until
 
 DAY_S = 86400
 HOURLY = '["%d:00" % hour for hour in range(24)]'

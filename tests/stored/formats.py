@@ -3,7 +3,7 @@
 import pytest
 
 from tests.stored.images import RELEASES
-from tests.support import sample
+from tests.support.runner import sample
 
 FIRST, SECOND, THIRD = RELEASES[:3]
 

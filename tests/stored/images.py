@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from host_tools.config import cluster
-from host_tools.device import partition_table
+from host_tools.device.images import partition_table
 from tests.boards.board import Board
 from tests.boards.several_boards import Desk
 

@@ -16,9 +16,9 @@ from tests.stored.checks import AGE_S, assert_whole
 from tests.stored.contents import COUNT, PREFIXES, TTL_S, VALUES
 from tests.stored.formats import has, opens
 from tests.stored.images import RELEASES, ports_of, seen_in, unpack
-from tests.support.backups import raftctl
-from tests.support.clusters import free_cluster
-from tests.support.local_cluster import LocalCluster
+from tests.support.clients.backups import raftctl
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.local_cluster import LocalCluster
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow

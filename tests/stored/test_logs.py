@@ -10,7 +10,7 @@ import pytest
 
 from host_tools.client import Refused, settings
 from host_tools.config import cluster
-from host_tools.ops.internal_keys import is_internal
+from host_tools.ops.backup.internal_keys import is_internal
 from host_tools.raftlib import (
     capacity,
     ledger,
@@ -23,7 +23,7 @@ from host_tools.raftlib import (
 from host_tools.simulation import Simulation
 from raft.app.settings.reading import sample_in
 from raft.node.founding.claims import UNMARKED, WRITTEN, own_claim
-from tests.product.sites import Site, site_of
+from tests.product.harness.sites import Site, site_of
 from tests.stored.checks import AGE_S, assert_whole
 from tests.stored.contents import LAMP, PAUSE_S, VALVE
 from tests.stored.formats import has, opens

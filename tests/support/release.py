@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.needs import lacking
+from tests.support.runner.needs import lacking
 
 RELEASE_COMMIT = "27b604be"
 RELEASE_VERSION = "0.8.0"

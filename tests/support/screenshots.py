@@ -25,8 +25,8 @@ from tests.host_tools.web.browser import opened
 from tests.host_tools.web.greenhouse import move_the_relay
 from tests.host_tools.web.owner import APP, PHONE, Owner
 from tests.host_tools.web.viewed import viewed
-from tests.support import worked_example
-from tests.support.terminals import COLUMNS, PATIENCE_S, Shown, on_terminal
+from tests.support.processes.terminals import COLUMNS, PATIENCE_S, Shown, on_terminal
+from tests.support.project import worked_example
 
 FOLDER = FIRMWARE.parent / "host_tools" / "screenshots"
 LINES = 28

@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from tests.support.terminals import PROJECT
+from tests.support.processes.terminals import PROJECT
 
 PROGRAM = """
 from tests.support import progress

@@ -15,12 +15,13 @@ from host_tools.cli.options import (
     cluster_option,
     timeout_option,
 )
-from host_tools.client.status import parsed
+from host_tools.client.reports.status import parsed
 from host_tools.config import export_file
 from host_tools.config.export_file import Contents
 from host_tools.files import restrict, write_output
-from host_tools.ops import fencing, foundings, pauses
-from host_tools.ops.restore import Import, Step, exported, named, shown
+from host_tools.ops.backup import fencing, pauses
+from host_tools.ops.backup.restore import Import, Step, exported, named, shown
+from host_tools.ops.diagnosis import foundings
 
 STDOUT = "-"
 

@@ -9,9 +9,9 @@ from rich.text import Text
 from host_tools import dry_run
 from host_tools.cli.options import NOT_POSSIBLE, Failure
 from host_tools.config.cluster import Cluster
-from host_tools.ops import board_plan, memory_advice
 from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.checks.apps import Build
+from host_tools.ops.memory import board_plan, memory_advice
 from host_tools.toolchain import symbols
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.errors import BuildError

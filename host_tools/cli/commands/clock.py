@@ -17,13 +17,13 @@ from host_tools.cli.options import (
     json_option,
     timeout_option,
 )
-from host_tools.client.busy import TooBusy
+from host_tools.client.transport.busy import TooBusy
 from host_tools.config.cluster import Cluster
-from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.device.messages.log_parser import UNPRINTABLE
+from host_tools.local.runtime import time_source
 from host_tools.ops import time_of_day
 from host_tools.ops.time_of_day import Reading
 from host_tools.ui import tables
-from host_tools.virtual import time_source
 
 UNUSED = (
     "no board that answers keeps the time of day: only an app with node.schedule(at=...), "

@@ -30,13 +30,15 @@ from host_tools.device import ports, search
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.ports import PortError
 from host_tools.device.probe import Probed, Report, examine
-from host_tools.ops import capacity, hardware_report, health, survey
 from host_tools.ops import doctor as judging
+from host_tools.ops import hardware_report
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.outcome import DeployError
+from host_tools.ops.diagnosis import health, survey
+from host_tools.ops.diagnosis.survey import Survey
 from host_tools.ops.doctor import ERROR, NOTE, WARNING, Finding, Pair
-from host_tools.ops.survey import Survey
+from host_tools.ops.memory import capacity
 from host_tools.text import UNTOLD, size
 from host_tools.toolchain import symbols
 from host_tools.ui import tables

@@ -10,9 +10,10 @@ from host_tools.cli import completion
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, json_option
 from host_tools.config import boards, cluster
 from host_tools.config.boards import Board
-from host_tools.device import downloads, heaps, known_faults
+from host_tools.device import downloads, heaps
 from host_tools.device.downloads import DownloadError
 from host_tools.device.flashing import FlashError
+from host_tools.device.images import known_faults
 
 
 @click.command()

@@ -19,9 +19,10 @@ from host_tools.cli.options import (
 )
 from host_tools.config import boards, cluster
 from host_tools.config.tomlfile import FileError
-from host_tools.device import bluetooth_memory, detect, ports, search, usb
+from host_tools.device import detect, ports, search, usb
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.flashing import Flashed, FlashError, InUse
+from host_tools.device.images import bluetooth_memory
 from host_tools.device.ports import PortError
 from host_tools.device.repl import ReplError
 from host_tools.device.workers import Workers

@@ -12,12 +12,15 @@ from rich.text import Text
 
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, json_option, timeout_option
-from host_tools.client import Client, ClusterError, Job, Run, busy, run_request, schedules
+from host_tools.client import Client, ClusterError, Job, Run, run_request
 from host_tools.client.jobs import STATUS_S, can_stop_waiting_run, holds_of, overrun_pin, read
+from host_tools.client.reports import schedules
+from host_tools.client.transport import busy
 from host_tools.config.cluster import Cluster
-from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops import health, problems, survey, time_of_day
-from host_tools.ops import jobs as advice
+from host_tools.device.messages.log_parser import UNPRINTABLE
+from host_tools.ops import time_of_day
+from host_tools.ops.diagnosis import health, problems, survey
+from host_tools.ops.diagnosis import jobs as advice
 from host_tools.raftlib import control
 from host_tools.text import UNTOLD, duration, reason
 from host_tools.ui import tables

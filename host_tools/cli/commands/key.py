@@ -17,13 +17,15 @@ from host_tools.cli.options import (
     tell_openness,
     timeout_option,
 )
-from host_tools.client import Client, busy
+from host_tools.client import Client
+from host_tools.client.transport import busy
 from host_tools.config import cluster, keys, secrets_file
 from host_tools.config.cluster import Cluster
 from host_tools.config.keys import label
 from host_tools.config.model import ESPNOW
-from host_tools.ops import client_boards, key_rotation
-from host_tools.ops.key_rotation import Rotation
+from host_tools.ops import client_boards
+from host_tools.ops.membership import key_rotation
+from host_tools.ops.membership.key_rotation import Rotation
 from host_tools.terminal import is_somebody_there
 from host_tools.ui import tables
 

@@ -22,16 +22,16 @@ from host_tools.cli.options import (
     timeout_option,
 )
 from host_tools.client import Client, NotCommitted, Unknown
-from host_tools.client.busy import explained
-from host_tools.client.membership import Known, Membership
-from host_tools.client.resolver import Names
+from host_tools.client.finding.resolver import Names
+from host_tools.client.reports.membership import Known, Membership
+from host_tools.client.transport.busy import explained
 from host_tools.config import cluster, edit
 from host_tools.config.cluster import AUTO, MAX_NODE, Cluster, Member
 from host_tools.device import last_seen, ports, search
 from host_tools.device.detect import Asked
-from host_tools.ops import members as procedures
-from host_tools.ops import quorum
 from host_tools.ops.deploy.checks import apps
+from host_tools.ops.membership import members as procedures
+from host_tools.ops.membership import quorum
 from host_tools.text import UNTOLD, duration
 from host_tools.toolchain import symbols
 from host_tools.ui import tables

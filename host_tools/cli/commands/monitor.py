@@ -14,8 +14,9 @@ from host_tools.cli.commands.logs import members_named, words_option
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, json_option, ports_of
 from host_tools.config import cluster
 from host_tools.device import ports, search
-from host_tools.device.story import Story
-from host_tools.ops import capacity, remote_logs
+from host_tools.device.messages.story import Story
+from host_tools.ops import remote_logs
+from host_tools.ops.memory import capacity
 from host_tools.terminal import has_keyboard
 from host_tools.ui import tables
 from host_tools.ui.monitor import (

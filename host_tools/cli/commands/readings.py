@@ -10,7 +10,7 @@ from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, json_option, timeout_option
 from host_tools.client import jobs
 from host_tools.client.readings import Reading, read
-from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.device.messages.log_parser import UNPRINTABLE
 from host_tools.text import UNTOLD, duration
 from host_tools.ui import tables
 

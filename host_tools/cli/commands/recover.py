@@ -16,13 +16,14 @@ from host_tools.cli.options import (
     timeout_option,
 )
 from host_tools.client import Client, Refused, Unknown
-from host_tools.client.membership import Membership
-from host_tools.client.overview import leader_of
-from host_tools.client.status import Status, Statuses, parsed
+from host_tools.client.reports.membership import Membership
+from host_tools.client.reports.overview import leader_of
+from host_tools.client.reports.status import Status, Statuses, parsed
 from host_tools.config import edit, keys
-from host_tools.ops import foundings, key_rotation, majority, quorum
-from host_tools.ops.problems import problem
-from host_tools.ops.script_advice import NEW_KEY
+from host_tools.ops.diagnosis import foundings, majority
+from host_tools.ops.diagnosis.problems import problem
+from host_tools.ops.diagnosis.script_advice import NEW_KEY
+from host_tools.ops.membership import key_rotation, quorum
 from host_tools.terminal import is_somebody_there
 from host_tools.text import listed
 from host_tools.ui import tables

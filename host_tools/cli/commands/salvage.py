@@ -15,8 +15,8 @@ from host_tools.device.flashing import FlashError
 from host_tools.device.ports import PortError
 from host_tools.device.repl import ReplError
 from host_tools.local.launcher import FLASH_FILE
-from host_tools.ops.salvage import replay, report
-from host_tools.ops.salvage.records import SECTOR_BYTES, NoLog
+from host_tools.ops.backup.salvage import replay, report
+from host_tools.ops.backup.salvage.records import SECTOR_BYTES, NoLog
 from host_tools.raftlib import NoteFile, log_files
 
 

@@ -12,11 +12,11 @@ from rich.text import Text
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, json_option, timeout_option
 from host_tools.client import settings as declared
-from host_tools.client.overview import rightful
+from host_tools.client.reports.overview import rightful
 from host_tools.client.settings import Declaration
-from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.device.messages.log_parser import UNPRINTABLE
 from host_tools.ops import time_of_day
-from host_tools.ops.findings import unpublished
+from host_tools.ops.diagnosis.findings import unpublished
 from host_tools.raftlib import setting_rules, shared
 from host_tools.ui import tables
 

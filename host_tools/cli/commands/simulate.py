@@ -15,10 +15,11 @@ from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE, Failure, cluster_opti
 from host_tools.config import cluster
 from host_tools.config.model import DEFAULT_FILE
 from host_tools.raftlib import kv
-from host_tools.testing import clocks, report, seeds
-from host_tools.testing.extremes import RefusedValue
-from host_tools.testing.schedule import Options, Outcome
-from host_tools.testing.summary import Summary
+from host_tools.testing import clocks
+from host_tools.testing.simulate import report, seeds
+from host_tools.testing.simulate.extremes import RefusedValue
+from host_tools.testing.simulate.schedule import Options, Outcome
+from host_tools.testing.simulate.summary import Summary
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import app_warnings
 from host_tools.toolchain.errors import BuildError

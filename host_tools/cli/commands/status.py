@@ -18,15 +18,17 @@ from host_tools.cli.options import (
     cluster_option,
     json_option,
 )
-from host_tools.client import Client, schedules
-from host_tools.client.status import NO_STATUS, Fields, Status, parsed
-from host_tools.client.wear import wear
+from host_tools.client import Client
+from host_tools.client.reports import schedules
+from host_tools.client.reports.status import NO_STATUS, Fields, Status, parsed
+from host_tools.client.reports.wear import wear
 from host_tools.config.cluster import Cluster
-from host_tools.device.crash_record import CRASHES
-from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops import findings, health, majority, page, survey, time_of_day
-from host_tools.ops.problems import problem
-from host_tools.ops.survey import Survey
+from host_tools.device.messages.crash_record import CRASHES
+from host_tools.device.messages.log_parser import UNPRINTABLE
+from host_tools.ops import page, time_of_day
+from host_tools.ops.diagnosis import findings, health, majority, survey
+from host_tools.ops.diagnosis.problems import problem
+from host_tools.ops.diagnosis.survey import Survey
 from host_tools.ui import tables
 
 WAIT_S = 1.0

@@ -9,7 +9,7 @@ from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, timeout_option
 from host_tools.client import Refused
 from host_tools.config.cluster import MAX_NODE
-from host_tools.ops import quorum
+from host_tools.ops.membership import quorum
 
 
 @click.command()

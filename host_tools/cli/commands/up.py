@@ -23,8 +23,8 @@ from host_tools.cli.options import (
 from host_tools.compat import is_terminal
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import Cluster
-from host_tools.device import bluetooth_memory, known_faults
 from host_tools.device.detect import Silent
+from host_tools.device.images import bluetooth_memory, known_faults
 from host_tools.ops import page
 from host_tools.ops.deploy import procedure
 from host_tools.ops.deploy.job import Job

@@ -23,10 +23,10 @@ from host_tools.cli.options import (
     timeout_option,
 )
 from host_tools.client import Client, ClusterError, Gone, locks, snapshot
-from host_tools.client.pending import OPEN_OUTCOME, UNCHANGED
+from host_tools.client.transport.pending import OPEN_OUTCOME, UNCHANGED
 from host_tools.client.watch import Change
 from host_tools.config.cluster import MAX_NODE
-from host_tools.ops.internal_keys import readable
+from host_tools.ops.backup.internal_keys import readable
 from host_tools.raftlib import kv
 
 STDIN = "-"

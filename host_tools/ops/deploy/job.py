@@ -5,15 +5,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device.detect import Asked
 from host_tools.device.flashing import FlashError
 from host_tools.device.ports import PortError
 from host_tools.device.repl import ReplError
-from host_tools.ops.capacity import TooSmall
 from host_tools.ops.deploy.outcome import DeployError, Heap, ProgramError, VersionInDoubt
+from host_tools.ops.memory.capacity import TooSmall
 from host_tools.ops.ota import Reached
 
 # What to do, by the start of each reason for a rollback that is no fault of the app

@@ -4,7 +4,7 @@
 
 from dataclasses import replace
 
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.config import boards
 from host_tools.config.boards import NO_PSRAM, NODE_STATE_KB, OCTAL, PSRAM_BYTES
 from host_tools.config.cluster import Cluster, Member, flash_kb_needed
@@ -13,10 +13,10 @@ from host_tools.device import flashing, heaps, romfs
 from host_tools.device.detect import Asked, Facts
 from host_tools.device.heaps import Measured
 from host_tools.device.repl import Repl
-from host_tools.ops import board_plan
-from host_tools.ops.capacity import TooSmall, note_capacities, planned, replies, shrinks
 from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.deploy.plan import CONFIG
+from host_tools.ops.memory import board_plan
+from host_tools.ops.memory.capacity import TooSmall, note_capacities, planned, replies, shrinks
 
 # This finds the capacity of a node that the network doesn't reach.
 ROOM_KB = f"""

@@ -4,11 +4,11 @@ import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from host_tools.client.membership import Membership
+from host_tools.client.reports.membership import Membership
 from host_tools.config.cluster import Cluster
-from host_tools.ops import quorum
 from host_tools.ops.deploy.job import Job, NotUp
-from host_tools.ops.quorum import Voters
+from host_tools.ops.membership import quorum
+from host_tools.ops.membership.quorum import Voters
 
 LOOK_S = 0.3
 HEARD_S = 5.0  # until a leader has heard a node that has come up

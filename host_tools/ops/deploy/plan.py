@@ -21,8 +21,9 @@ from host_tools.config.model import ESPNOW
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.config.target import PAGE_KEY, TLS_KEY
 from host_tools.device import heaps
-from host_tools.ops import board_plan, board_setup, memory_advice, page
+from host_tools.ops import board_setup, page
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
+from host_tools.ops.memory import board_plan, memory_advice
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import archive, building, symbols
 from host_tools.toolchain.analysis import timing, tls

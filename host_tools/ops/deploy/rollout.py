@@ -21,16 +21,16 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from host_tools.client import ClusterError, address_book
-from host_tools.client.membership import Membership
-from host_tools.client.status import Status, Statuses
+from host_tools.client import ClusterError
+from host_tools.client.finding import address_book
+from host_tools.client.reports.membership import Membership
+from host_tools.client.reports.status import Status, Statuses
 from host_tools.config import cluster, edit
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
 from host_tools.device import flashing
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.workers import Workers
-from host_tools.ops import capacity, quorum
 from host_tools.ops.deploy import order, plan, runs
 from host_tools.ops.deploy.cable import install
 from host_tools.ops.deploy.cable.route import CableRoute
@@ -42,7 +42,9 @@ from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.network.route import NetworkRoute, mark_foreign
 from host_tools.ops.deploy.outcome import ProgramError, VersionInDoubt
 from host_tools.ops.deploy.route import Options, Route, Turn
-from host_tools.ops.members import apply_priorities
+from host_tools.ops.membership import quorum
+from host_tools.ops.membership.members import apply_priorities
+from host_tools.ops.memory import capacity
 from host_tools.toolchain import symbols
 
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.config import boards
 from host_tools.config.secrets_file import Secrets
 from host_tools.device.flashing import BAUD, Report

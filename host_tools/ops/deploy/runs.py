@@ -5,15 +5,16 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from host_tools.client import Client, ClusterError, schedules
-from host_tools.client.schedules import RUNNING, Job
-from host_tools.client.status import NO_STATUS
+from host_tools.client import Client, ClusterError
+from host_tools.client.reports import schedules
+from host_tools.client.reports.schedules import RUNNING, Job
+from host_tools.client.reports.status import NO_STATUS
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device import detect
 from host_tools.device.ports import PortError
-from host_tools.ops import quorum
 from host_tools.ops.deploy.job import NotTried
+from host_tools.ops.membership import quorum
 from host_tools.ops.ota import Updater
 from host_tools.raftlib import decision
 

@@ -1,7 +1,7 @@
 """Finds the jobs that always take an output's lock in their functions, which a computer can't run.
 
 A job that is listed wrongly may run nowhere, so any doubt leaves it out. The computer then gives
-it up when it comes to the lock (virtual/spectator.py).
+it up when it comes to the lock (local/runtime/spectator.py).
 """
 
 import ast

@@ -5,7 +5,7 @@
 import struct
 
 from host_tools.aio import AsyncClient
-from host_tools.client.pending import ClusterError, Each, Request, Steps
+from host_tools.client.transport.pending import ClusterError, Each, Request, Steps
 from host_tools.raftlib import messages, requests, sessions
 
 REFUSAL_S = 0.5  # A commit can take much longer, and the view shows it.

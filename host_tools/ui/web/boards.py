@@ -8,7 +8,7 @@ from typing import Any
 
 from host_tools import text
 from host_tools.config.cluster import Cluster
-from host_tools.device.log_parser import Item
+from host_tools.device.messages.log_parser import Item
 from host_tools.device.ports import PortError
 from host_tools.raftlib import ROLES
 from host_tools.ui.monitor import REPORTS, SILENT_S, Watcher

@@ -1,4 +1,4 @@
-"""The pins and the printed lines of a twin's boards (virtual/desk.py)."""
+"""The pins and the printed lines of a twin's boards (local/runtime/desk.py)."""
 
 import asyncio
 import json
@@ -9,8 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from host_tools.device import event_words
-from host_tools.device.log_parser import ROUTINE_EVENTS, parse
+from host_tools.device.messages import event_words
+from host_tools.device.messages.log_parser import ROUTINE_EVENTS, parse
 from host_tools.files import write_whole
 from host_tools.local.launcher import state_folder
 from host_tools.local.twin import Twin

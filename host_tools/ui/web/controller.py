@@ -7,14 +7,14 @@ from contextlib import suppress
 from typing import Any
 
 from host_tools.aio import AsyncClient, ClusterError, Gone
-from host_tools.client.overview import leader_of
-from host_tools.client.status import Members, Status, parsed
+from host_tools.client.reports.overview import leader_of
+from host_tools.client.reports.status import Members, Status, parsed
 from host_tools.config.cluster import LOOPBACK, Cluster
-from host_tools.device import event_words
-from host_tools.device.log_parser import Event, Item, item_of, parse
-from host_tools.device.story import EVENTS
+from host_tools.device.messages import event_words
+from host_tools.device.messages.log_parser import Event, Item, item_of, parse
+from host_tools.device.messages.story import EVENTS
 from host_tools.local.twin import Twin
-from host_tools.ops.internal_keys import readable
+from host_tools.ops.backup.internal_keys import readable
 from host_tools.text import link as link_of
 from host_tools.ui.web.aimed import AimedClient
 from host_tools.ui.web.boards import Boards
@@ -420,7 +420,7 @@ class Stage:
         self._tell_world()
 
     def world(self, slow: int = 0, delay: int = -1, loss: int = -1) -> None:
-        """Change what is given: see virtual/tracing.py."""
+        """Change what is given: see local/runtime/tracing.py."""
         if slow and slow not in PACES or delay > MOST_MS or loss > 100:
             raise Impossible(f"slow is one of {PACES}, a delay at most {MOST_MS} ms")
         if self._circuits and slow > 1:

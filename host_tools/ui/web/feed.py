@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from host_tools import text
-from host_tools.device import event_words
-from host_tools.device.log_parser import Event, Item, item_of
-from host_tools.device.story import HOLD_S, Story
+from host_tools.device.messages import event_words
+from host_tools.device.messages.log_parser import Event, Item, item_of
+from host_tools.device.messages.story import HOLD_S, Story
 from host_tools.raftlib import messages
 from host_tools.ui.web.history import Record
 

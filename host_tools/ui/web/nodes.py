@@ -1,4 +1,4 @@
-"""Nodes on this machine that tell what they do (virtual/tracing.py)."""
+"""Nodes on this machine that tell what they do (local/runtime/tracing.py)."""
 
 import asyncio
 import json
@@ -59,7 +59,7 @@ class Nodes(asyncio.DatagramProtocol):
         return set(self._paused)
 
     def start(self, node: int, is_bitten: bool = False) -> None:
-        """is_bitten: its watchdog has ended it (virtual/process.py)."""
+        """is_bitten: its watchdog has ended it (local/runtime/process.py)."""
         port = self._transport.get_extra_info("sockname")[1]
         slow = self._world.get(node, {}).get("slow", 1)
         view = f"{port} {self._secret} {self._begun} {slow}"

@@ -12,11 +12,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from host_tools.client import Client, ClusterError, NotCommitted, schedules, settings
+from host_tools.client import Client, ClusterError, NotCommitted, settings
 from host_tools.client.jobs import can_stop_waiting_run
-from host_tools.client.status import Status, Statuses, parsed
-from host_tools.ops import survey
-from host_tools.ops.jobs import stopping_pin
+from host_tools.client.reports import schedules
+from host_tools.client.reports.status import Status, Statuses, parsed
+from host_tools.ops.diagnosis import survey
+from host_tools.ops.diagnosis.jobs import stopping_pin
 from host_tools.raftlib import setting_rules
 
 Row = list[Any]

@@ -14,7 +14,7 @@ from host_tools.virtual.hardware.circuit import missing
 
 FOLDER = "desk"  # beside cluster.toml: the user's own modules, and WIRING
 WIRING = "wiring"  # its `wire(circuit)` attaches devices and sets inputs
-INPUTS, PINS = "inputs.json", "pins.json"  # in a local node's folder (virtual/desk.py)
+INPUTS, PINS = "inputs.json", "pins.json"  # in a local node's folder (local/runtime/desk.py)
 
 # A file in FOLDER that is named like one of these adds to it, or replaces parts of it.
 IMITATED = (

@@ -8,7 +8,7 @@ from host_tools.local.supervisor import Processes
 from tests.benchmarks.comparison.system import Status, System
 from tests.benchmarks.desk import TIMEOUT_S
 from tests.benchmarks.processes import VALUE, key
-from tests.support import clusters
+from tests.support.processes import clusters
 
 
 class Project(System):

@@ -20,8 +20,8 @@ from tests.benchmarks.elections.conditions import Conditions
 from tests.cluster.board import US
 from tests.cluster.simulator import ERASE_US
 from tests.firmware.consensus.nodes import entries
-from tests.support.dice import Dice
-from tests.support.flash import RamFlash
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import RamFlash
 
 COUNT = 5
 MAJORITY = 3

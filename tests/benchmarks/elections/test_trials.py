@@ -15,7 +15,7 @@ from tests.benchmarks.elections.figures import figures_of as figures_of_times
 from tests.benchmarks.elections.paper import PAPER
 from tests.benchmarks.elections.trial import _crash, lengths_of, run
 from tests.cluster.board import US
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 DELAY_MS, WRITE_MS = 1, 5
 FIXED = Conditions((150, 300), (DELAY_MS * US,) * 2, (WRITE_MS * US,) * 2)

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from tests.benchmarks.elections.cluster import COUNT, FOUNDED_TERM, MAJORITY, Cluster, Server
 from tests.benchmarks.elections.conditions import Conditions
 from tests.cluster.board import US
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 ENDLESS_MS = 60_000
 

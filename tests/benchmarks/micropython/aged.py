@@ -4,8 +4,8 @@ import gc
 import json
 
 from raft.storage.store import Store
-from tests.support.solo import Chip, Solo
-from tests.support.turns import clock, turn_us
+from tests.support.portable.solo import Chip, Solo
+from tests.support.portable.turns import clock, turn_us
 
 AGES = (10_000, 100_000)  # commands
 RECOVERIES = 10

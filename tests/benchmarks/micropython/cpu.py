@@ -20,10 +20,10 @@ from raft.wire import messages
 from raft.wire.cipher import BLOCK_BYTES, hide, reveal
 from raft.wire.messages import EMPTY_BYTES, ENTRIES_BYTES, MAX_DATAGRAM, PEER_BYTES, Message
 from raft.wire.seal import SEAL_BYTES
-from tests.support.keys import SECRET
-from tests.support.sealing import codec_to, session
-from tests.support.solo import SECTORS, Chip, offline, put
-from tests.support.turns import turn_us
+from tests.support.portable.keys import SECRET
+from tests.support.portable.sealing import codec_to, session
+from tests.support.portable.solo import SECTORS, Chip, offline, put
+from tests.support.portable.turns import turn_us
 
 ROUNDS = 6
 RUNS = 1200  # of a round

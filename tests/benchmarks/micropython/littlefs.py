@@ -7,7 +7,7 @@ import json
 
 import vfs
 
-from tests.support.solo import Chip, put
+from tests.support.portable.solo import Chip, put
 
 COMMANDS = 1600
 

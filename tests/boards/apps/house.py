@@ -6,7 +6,7 @@ from itertools import pairwise
 import pytest
 
 from host_tools.client import Client, ClusterError
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.log_parser import parse
 from host_tools.toolchain import building
 from tests.boards import callers, deployed
 from tests.boards.apps import umqtt

@@ -16,9 +16,9 @@ from tests.boards import deployed
 from tests.boards.apps.corpus import SETTINGS
 from tests.boards.board import RELEASED_HEAP
 from tests.boards.world import HEAP, Board, World
-from tests.support.clusters import free_cluster
-from tests.support.needs import need_micropython
-from tests.support.node_process import Process
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.node_process import Process
+from tests.support.runner.needs import need_micropython
 
 END = "done"
 STEP_MS = 500

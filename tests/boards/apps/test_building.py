@@ -9,9 +9,9 @@ from click.testing import CliRunner
 from host_tools.cli import main
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.config.target import Target
-from host_tools.device.log_parser import Item
-from host_tools.ops import memory_advice
+from host_tools.device.messages.log_parser import Item
 from host_tools.ops.deploy.checks import apps
+from host_tools.ops.memory import memory_advice
 from host_tools.raftlib import FIRMWARE, limits
 from host_tools.toolchain import building
 from host_tools.toolchain.errors import BuildError
@@ -21,7 +21,7 @@ from host_tools.toolchain.memory import plan as memory
 from tests.boards import deployed, sizes
 from tests.boards.apps import running
 from tests.boards.apps.running import BOARD, NODE
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,8 @@ from host_tools.client import Client
 from host_tools.config.cluster import flash_kb_needed
 from tests.boards.apps import running
 from tests.boards.apps.running import NODE
-from tests.support.clusters import free_cluster
-from tests.support.node_process import PATIENCE_S, Process
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.node_process import PATIENCE_S, Process
 
 PROGRAM = """
     @node.dict("settings").on_change

@@ -10,7 +10,7 @@ import pytest
 
 from host_tools.client import Client
 from host_tools.config.free_ports import free_port
-from host_tools.device.app_failures import LONG_MS
+from host_tools.device.messages.app_failures import LONG_MS
 from host_tools.folders import FIRMWARE
 from host_tools.local.launcher import MICROPYTHON
 from host_tools.local.supervisor import Processes
@@ -18,10 +18,10 @@ from host_tools.raftlib import messages
 from host_tools.testing import Project
 from host_tools.virtual.library import requests
 from tests.boards.apps.broker import HOST
-from tests.support import projects
-from tests.support.clusters import free_cluster
-from tests.support.founded import until_founded
-from tests.support.needs import need_micropython
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.founded import until_founded
+from tests.support.project import projects
+from tests.support.runner.needs import need_micropython
 from tests.support.waiting import PATIENCE_S, until
 
 APP = FIRMWARE / "apps" / "health_webhook.py"

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from host_tools.cli import main
 from host_tools.config import boards
 from host_tools.toolchain import building
-from tests.support import starter_edits
+from tests.support.project import starter_edits
 
 pytestmark = pytest.mark.slow
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from host_tools.device.app_failures import LONG_MS
+from host_tools.device.messages.app_failures import LONG_MS
 from tests.boards import deployed
 from tests.boards.apps import umqtt
 from tests.boards.apps.broker import Broker
-from tests.support.bridged import need_mosquitto
-from tests.support.needs import lacking
+from tests.support.processes.bridged import need_mosquitto
+from tests.support.runner.needs import lacking
 
 pytestmark = pytest.mark.slow
 

@@ -5,6 +5,7 @@ import struct
 import sys
 import time
 
+from host_tools.local.runtime.process import CAUSE, ProcessChip
 from host_tools.virtual import habits, system
 from host_tools.virtual.flash import Flash
 from host_tools.virtual.hardware.chip import DEEPSLEEP_RESET
@@ -13,7 +14,6 @@ from host_tools.virtual.hardware.nor import TYPE_DATA
 from host_tools.virtual.hardware.pins import PINS
 from host_tools.virtual.hardware.specs import Spec
 from host_tools.virtual.nvs_file import NvsFile
-from host_tools.virtual.process import CAUSE, ProcessChip
 from tests.boards.micropython import wear
 
 TABLE_AT = 0x8000

@@ -17,7 +17,7 @@ import vfs
 PROJECT = __file__[: __file__.rindex("/tests/")]
 sys.path[:] = [PROJECT, PROJECT + "/firmware", ".frozen"]
 
-from host_tools.virtual.stubs import esp32, machine  # noqa: E402
+from host_tools.local.runtime.stubs import esp32, machine  # noqa: E402
 
 sys.modules["machine"] = machine
 sys.modules["esp32"] = esp32

@@ -286,7 +286,7 @@ habits.wanted = lambda: {"flash"}
 system.kill_after = world.kill_after
 system.stop_on_signals = lambda: None  # nobody types Ctrl-C
 
-from host_tools.virtual import access_point  # noqa: E402
+from host_tools.local.runtime import access_point  # noqa: E402
 from tests.boards.micropython import sockets  # noqa: E402
 
 address = os.getenv("RAFT_DESK_ADDRESS")

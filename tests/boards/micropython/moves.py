@@ -16,7 +16,7 @@ from tests.boards.micropython import in_world  # noqa: E402
 
 del sys.modules[POWER_ON]
 
-from host_tools.virtual import access_point  # noqa: E402
+from host_tools.local.runtime import access_point  # noqa: E402
 from tests.boards.micropython import sockets  # noqa: E402
 from tests.boards.micropython.module import Module  # noqa: E402
 

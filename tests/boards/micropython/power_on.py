@@ -6,7 +6,8 @@ FLASH: the file that is the flash chip, with a partition table at 0x8000 that th
 found whole. `/` is littlefs in its partition `vfs`; the host's files are out of reach. stdin and
 stdout are the serial line, without the cooking of line ends, and a SIGINT comes with each Ctrl-C:
 tests/boards/board.py has the other end, and tells in the environment which board this is. The 0
-and the command of this interpreter are for `machine.reset()`, as in host_tools/virtual/run.py.
+and the command of this interpreter are for `machine.reset()`, as in
+host_tools/local/runtime/run.py.
 
 What follows was read in MicroPython's ports/esp32 (main.c, modules/_boot.py, inisetup.py) and
 shared/runtime/pyexec.c.
@@ -27,17 +28,17 @@ import micropython
 import vfs
 
 PROJECT = __file__[: __file__.rindex("/tests/")]
-STAND_INS = PROJECT + "/host_tools/virtual/stubs"
+STAND_INS = PROJECT + "/host_tools/local/runtime/stubs"
 sys.path[:] = [PROJECT, ".frozen"]
 gc.threshold(16384)  # while loading: or what stays lies scattered, and cuts up the board's heap
 
+from host_tools.local.runtime.process import CAUSE  # noqa: E402
 from host_tools.virtual import system  # noqa: E402
 from host_tools.virtual.flash import Flash  # noqa: E402
 from host_tools.virtual.hardware.chip import SOFT_RESET  # noqa: E402
 from host_tools.virtual.hardware.clocks import Calendar  # noqa: E402
 from host_tools.virtual.hardware.os_module import Uname  # noqa: E402
 from host_tools.virtual.hardware.radio import LEFT  # noqa: E402
-from host_tools.virtual.process import CAUSE  # noqa: E402
 from tests.boards.micropython import romfs, small_aes, sockets  # noqa: E402
 from tests.boards.micropython.chip import REASON, WIFI, chip, start_anew  # noqa: E402
 from tests.boards.micropython.memory import Memory  # noqa: E402
@@ -96,7 +97,7 @@ class Stdin(io.IOBase):
 def load_stand_ins():
     for name in sorted(os.listdir(STAND_INS)):
         if name.endswith(".py"):
-            path = "host_tools.virtual.stubs." + name[:-3]
+            path = "host_tools.local.runtime.stubs." + name[:-3]
             sys.modules[name[:-3]] = __import__(path, None, None, ("",))
     sys.modules["cryptolib"] = sys.modules["ucryptolib"] = small_aes
 

@@ -10,7 +10,7 @@ import pytest
 
 from host_tools.toolchain import archive
 from host_tools.toolchain.mpy.compiler import compiled
-from tests.support.needs import need_micropython
+from tests.support.runner.needs import need_micropython
 
 LITTLEFS = Path(__file__).parents[1] / "micropython" / "littlefs.py"
 # As many modules as a node has, of the size of a large one that it loads on demand

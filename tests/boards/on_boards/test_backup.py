@@ -7,13 +7,13 @@ from unittest.mock import patch
 import pytest
 
 from host_tools.client import Client, operations
-from host_tools.ops.fencing import GAP
+from host_tools.ops.backup.fencing import GAP
 from host_tools.toolchain import building
 from tests.boards import callers
 from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.world import SCARCE_HEAP
-from tests.support.backups import AWKWARD, Sequence, raftctl, values_in, values_of
+from tests.support.clients.backups import AWKWARD, Sequence, raftctl, values_in, values_of
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,8 @@ from tests.boards.board import Board, several
 from tests.boards.images import image
 from tests.boards.several_boards import Desk
 from tests.boards.tools import hasty, mpremote
-from tests.support.clusters import KEYS, give_key
-from tests.support.terminals import PATIENCE_S, on_terminal
+from tests.support.processes.clusters import KEYS, give_key
+from tests.support.processes.terminals import PATIENCE_S, on_terminal
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ import pytest
 from host_tools.config import cluster
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ from host_tools.raftlib import messages, seal
 from tests.boards import boot, clients, deployed
 from tests.boards.board import PSRAM_HEAP
 from tests.boards.clients import Site, section
-from tests.support.keys import SECRET
+from tests.support.portable.keys import SECRET
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,8 @@ import pytest
 
 from tests.boards.demo import KEYS_HINT
 from tests.boards.several_boards import PATIENCE_S, PROJECT
-from tests.support import terminals
-from tests.support.needs import need_32_bits
+from tests.support.processes import terminals
+from tests.support.runner.needs import need_32_bits
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

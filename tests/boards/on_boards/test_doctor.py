@@ -15,7 +15,7 @@ from host_tools.device import ports, probe
 from host_tools.device.repl import CTRL_C
 from tests.boards.board import PROMPT, Board, several
 from tests.boards.several_boards import CHIP, Desk
-from tests.support.clusters import tells
+from tests.support.processes.clusters import tells
 
 pytestmark = pytest.mark.slow
 

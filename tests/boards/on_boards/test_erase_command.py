@@ -13,7 +13,7 @@ from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
 from tests.boards.board import MAC, Board
 from tests.boards.rom import FLASH_BYTES
 from tests.boards.tools import hasty
-from tests.support.terminals import PATIENCE_S, on_terminal
+from tests.support.processes.terminals import PATIENCE_S, on_terminal
 
 pytestmark = pytest.mark.slow
 

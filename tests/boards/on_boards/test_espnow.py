@@ -8,7 +8,7 @@ from host_tools.config import secrets_file
 from host_tools.virtual.loopback import ADDRESSES
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 pytestmark = pytest.mark.slow
 

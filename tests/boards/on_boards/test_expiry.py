@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.client import Client, NotCommitted
-from host_tools.client.overview import leader_of, usage_of
+from host_tools.client.reports.overview import leader_of, usage_of
 from tests.boards import callers
 from tests.boards.apps import running
 from tests.boards.greenhouse import Greenhouse

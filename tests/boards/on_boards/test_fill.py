@@ -7,8 +7,8 @@ import pytest
 from host_tools.config import cluster
 from host_tools.config.model import BOTH
 from host_tools.config.target import Target
-from host_tools.ops import memory_advice
 from host_tools.ops.deploy import plan
+from host_tools.ops.memory import memory_advice
 from host_tools.toolchain.memory import plan as memory
 from tests.benchmarks import heap
 from tests.boards import deployed

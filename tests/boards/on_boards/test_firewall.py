@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 
 from host_tools.cli.options import NOT_COMMITTED
-from host_tools.client import address_book
+from host_tools.client.finding import address_book
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, PATIENCE_S, Desk
-from tests.support import firewall
+from tests.support.clients import firewall
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ from tests.boards.several_boards import PASSWORD, Desk
 from tests.boards.tools import mpremote
 from tests.boards.wired import AUTO_RESET, NO_LINES, WiredBoard, virtual_usb
 from tests.host_tools.installation.ways import run
-from tests.support.terminals import PATIENCE_S, on_terminal
+from tests.support.processes.terminals import PATIENCE_S, on_terminal
 
 pytestmark = pytest.mark.slow
 

@@ -20,8 +20,9 @@ from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.config import boards
 from host_tools.config.boards import FIRMWARE_OFFSETS, Board
 from host_tools.config.partitions import RAFT, Partition
-from host_tools.device import downloads, flashing, partition_table, ports
+from host_tools.device import downloads, flashing, ports
 from host_tools.device.flashing import BAUD, FlashError
+from host_tools.device.images import partition_table
 from tests.boards.board import MAC
 from tests.boards.board import Board as VirtualBoard
 from tests.boards.images import APP_OFFSET, STOCK_TABLE, firmware

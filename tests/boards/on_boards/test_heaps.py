@@ -11,8 +11,9 @@ from click.testing import CliRunner, Result
 from host_tools.cli import main, prompts
 from host_tools.config import boards, cluster
 from host_tools.config.partitions import RAFT, Partition
-from host_tools.device import downloads, heaps, partition_table
+from host_tools.device import downloads, heaps
 from host_tools.device.heaps import Measured
+from host_tools.device.images import partition_table
 from host_tools.toolchain import building
 from host_tools.toolchain.memory import plan as memory
 from tests.boards import images, one_board, rom

@@ -13,7 +13,7 @@ from host_tools.config.edit import add_node
 from host_tools.config.secrets_file import Wifi
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
-from tests.support.clusters import write
+from tests.support.processes.clusters import write
 
 pytestmark = pytest.mark.slow
 

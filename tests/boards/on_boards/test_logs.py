@@ -7,10 +7,10 @@ import pytest
 
 from host_tools.cli.options import NEGATIVE, NOT_COMMITTED, NOT_POSSIBLE
 from host_tools.client import Client
-from host_tools.client.overview import leader_of
+from host_tools.client.reports.overview import leader_of
 from tests.boards.board import several
 from tests.boards.several_boards import Desk
-from tests.support.node_process import Process
+from tests.support.processes.node_process import Process
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

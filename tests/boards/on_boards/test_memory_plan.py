@@ -13,10 +13,10 @@ from host_tools.cli import main
 from host_tools.client import Client
 from host_tools.config import cluster
 from host_tools.folders import MANUAL_FOLDER
-from host_tools.ops import capacity
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.outcome import Heap
+from host_tools.ops.memory import capacity
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import building
 from host_tools.toolchain.memory import costs
@@ -24,7 +24,7 @@ from host_tools.toolchain.memory.plan import ERROR, HEAP
 from tests.boards import deployed, sizes
 from tests.boards.apps import running
 from tests.boards.greenhouse import Greenhouse
-from tests.support import starter_edits
+from tests.support.project import starter_edits
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.client import Client, resolver
+from host_tools.client import Client
+from host_tools.client.finding import resolver
 from host_tools.config.cluster import AUTO
 from tests.boards import callers, deployed
 from tests.boards.callers import Caller
@@ -100,7 +101,7 @@ def home(
             known = made.names
             self.found.update({name: known[name] for name in names if name in known})
 
-    monkeypatch.setattr("host_tools.client.protocol.Names", Names)
+    monkeypatch.setattr("host_tools.client.transport.protocol.Names", Names)
     try:
         yield made
     finally:

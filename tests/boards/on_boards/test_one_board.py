@@ -16,7 +16,7 @@ from host_tools.config.secrets_file import Wifi
 from tests.boards.board import Board, several
 from tests.boards.images import firmware
 from tests.boards.one_board import CHIP, KIND
-from tests.support.clusters import give_key
+from tests.support.processes.clusters import give_key
 
 
 def run(command: str, folder: Path, ports: Iterable[Path], *arguments: str) -> Result:

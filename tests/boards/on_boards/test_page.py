@@ -10,7 +10,7 @@ from tests.boards.board import level
 from tests.boards.page import PASSWORD, serving
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.owner import APP, DESKTOP, MARKUP, PHONE, Owner
-from tests.support.raw_http import connected, exchange, reply_on, request, rows
+from tests.support.clients.raw_http import connected, exchange, reply_on, request, rows
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

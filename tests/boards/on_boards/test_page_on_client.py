@@ -9,7 +9,7 @@ from tests.boards.several_boards import Desk
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.owner import APP, Owner
 from tests.host_tools.web.viewed import viewed
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 pytestmark = pytest.mark.slow
 

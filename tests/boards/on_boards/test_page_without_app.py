@@ -15,7 +15,7 @@ from tests.boards.page import PASSWORD, released, save_app_and_password, serving
 from tests.boards.several_boards import Desk
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.owner import APP, PHONE, Owner
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import Client, ClusterError
-from host_tools.ops import capacity
+from host_tools.ops.memory import capacity
 from tests.boards import callers
 from tests.boards.board import PSRAM_HEAP
 from tests.boards.greenhouse import Greenhouse

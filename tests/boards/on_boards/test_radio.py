@@ -8,7 +8,7 @@ from statistics import median
 import pytest
 
 from host_tools.client import Client
-from host_tools.client.pending import Each, Steps
+from host_tools.client.transport.pending import Each, Steps
 from host_tools.raftlib import messages
 from host_tools.virtual.lwip import DATAGRAM_BYTES, MAILBOX
 from raft import loader

@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.client import Client
-from host_tools.client.pending import Refused
+from host_tools.client.transport.pending import Refused
 from tests.boards import callers
 from tests.boards.restarts import ENTRY_BYTES, Restarting
 

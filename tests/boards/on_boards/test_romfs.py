@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.device import partition_table, romfs
+from host_tools.device import romfs
+from host_tools.device.images import partition_table
 from host_tools.device.romfs import ROM
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.cable import cable

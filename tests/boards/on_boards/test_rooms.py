@@ -7,7 +7,7 @@ from statistics import median
 import pytest
 
 from host_tools.client import Client
-from host_tools.client.overview import usage_of
+from host_tools.client.reports.overview import usage_of
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.ops.deploy.route import Options

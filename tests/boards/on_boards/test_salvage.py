@@ -6,7 +6,7 @@ from click.testing import CliRunner
 from host_tools.cli import main
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
-from tests.support.backups import raftctl, values_in
+from tests.support.clients.backups import raftctl, values_in
 
 pytestmark = pytest.mark.slow
 

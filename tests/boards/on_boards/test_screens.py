@@ -9,7 +9,7 @@ from tests.boards.board import PROMPT, SILENT_SKETCH
 from tests.boards.screen import on_screen
 from tests.boards.several_boards import PASSWORD, Desk
 from tests.boards.wired import AUTO_RESET, NO_LINES, RESET_ONLY, WiredBoard, virtual_usb
-from tests.support.needs import need_32_bits
+from tests.support.runner.needs import need_32_bits
 
 pytestmark = pytest.mark.slow
 

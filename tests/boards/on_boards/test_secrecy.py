@@ -24,7 +24,7 @@ from tests.boards import callers, clients, deployed, outages
 from tests.boards.bridge_hour import Broker
 from tests.boards.radio import RadioBoard
 from tests.boards.world import World
-from tests.support import world_loop
+from tests.support.clients import world_loop
 
 pytestmark = pytest.mark.slow
 

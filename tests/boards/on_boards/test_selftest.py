@@ -11,7 +11,7 @@ from host_tools.config import boards
 from host_tools.ops.selftest import KEY
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
-from tests.support.node_process import Process
+from tests.support.processes.node_process import Process
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,8 @@ from click.testing import CliRunner
 from host_tools.cli import main
 from host_tools.config import boards
 from host_tools.config.boards import BOARD_FILE, BOARDS, PARTITIONS_FILE
-from host_tools.device import downloads, partition_table
+from host_tools.device import downloads
+from host_tools.device.images import partition_table
 from tests.boards.board import PROMPT, several
 from tests.boards.several_boards import PATIENCE_S, PROJECT, Desk
 

@@ -10,7 +10,7 @@ from tests.boards.several_boards import CHIP, PATIENCE_S, Desk
 
 pytestmark = pytest.mark.slow
 
-REASONS = 2, 4, 15, 204, 205, 1001  # of virtual/access_point.py
+REASONS = 2, 4, 15, 204, 205, 1001  # of local/runtime/access_point.py
 ALONE = [{"MAX_DBM": "11 15"}, {"POINTS": "-91 -45"}, {"REFUSALS": "2 205 2"}]
 
 

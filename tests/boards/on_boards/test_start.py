@@ -8,8 +8,9 @@ import pytest
 
 from host_tools.config import boards
 from host_tools.config.boards import FIRMWARE_OFFSETS
-from host_tools.device import flashing, partition_table
+from host_tools.device import flashing
 from host_tools.device.flashing import BAUD
+from host_tools.device.images import partition_table
 from tests.boards.board import PROMPT, Board, flashed, several
 from tests.boards.images import APP_OFFSET, SMALL, firmware, image
 from tests.boards.rom import FLASH_DEFL_DATA, SYNC_PACKET

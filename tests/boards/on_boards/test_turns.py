@@ -12,13 +12,14 @@ from host_tools.cli.commands.status import REPLY_S, WAIT_S
 from host_tools.client import Client, NotCommitted, snapshot
 from host_tools.config import bridge_settings
 from host_tools.config.cluster import Member
-from host_tools.ops import ota, remote_logs, survey
+from host_tools.ops import ota, remote_logs
+from host_tools.ops.diagnosis import survey
 from host_tools.raftlib import limits
 from host_tools.toolchain import building
 from tests.boards import callers
 from tests.boards.bridge_hour import Broker
 from tests.boards.garden import Garden
-from tests.support import world_loop
+from tests.support.clients import world_loop
 
 pytestmark = pytest.mark.slow
 

@@ -10,12 +10,12 @@ import pytest
 
 from host_tools.config import boards, keys
 from host_tools.config.partitions import APP, RAFT
-from host_tools.device import partition_table
+from host_tools.device.images import partition_table
 from tests.boards.board import Board, several
 from tests.boards.images import APP_OFFSET
 from tests.boards.several_boards import CHIP, PASSWORD, PATIENCE_S, Desk, Monitor
-from tests.support.clusters import tells
-from tests.support.rolling import Writer
+from tests.support.processes.clusters import tells
+from tests.support.processes.rolling import Writer
 
 pytestmark = pytest.mark.slow
 

@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from host_tools.client import Client, NotCommitted
-from host_tools.client.status import NO_STATUS
-from host_tools.ops import board_plan
+from host_tools.client.reports.status import NO_STATUS
 from host_tools.ops.deploy import runs
 from host_tools.ops.deploy.job import NotTried
 from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.network.transfer import Transfer
+from host_tools.ops.memory import board_plan
 from host_tools.ops.ota import UpdateError, Updater
 from host_tools.raftlib import board_requests
 from tests.boards import callers, fixed_paths

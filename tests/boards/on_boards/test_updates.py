@@ -13,10 +13,11 @@ from host_tools.config.boards import load
 from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
-from host_tools.ops import key_rotation, ota, quorum
+from host_tools.ops import ota
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.network.network import NO_REASON
 from host_tools.ops.deploy.network.transfer import Transfer
+from host_tools.ops.membership import key_rotation, quorum
 from host_tools.ops.ota import UpdateError, Updater
 from host_tools.raftlib import board_requests
 from host_tools.toolchain import archive
@@ -26,7 +27,7 @@ from tests.boards.deployed import KIND, SECRETS
 from tests.boards.fill import fill_up
 from tests.boards.greenhouse import START_MS, Greenhouse
 from tests.boards.world import SCARCE_HEAP
-from tests.support.needs import need_micropython
+from tests.support.runner.needs import need_micropython
 
 pytestmark = pytest.mark.slow
 

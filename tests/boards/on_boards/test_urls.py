@@ -17,7 +17,7 @@ from tests.boards.bridge import bridged
 from tests.boards.images import APP_OFFSET, firmware
 from tests.boards.one_board import CHIP, KIND, PORT
 from tests.boards.rom import CHANGE_BAUDRATE
-from tests.support.terminals import PATIENCE_S, on_terminal
+from tests.support.processes.terminals import PATIENCE_S, on_terminal
 
 pytestmark = pytest.mark.slow
 

@@ -31,7 +31,7 @@ from tests.boards.wired import (
     WiredBoard,
     virtual_usb,
 )
-from tests.support import terminals
+from tests.support.processes import terminals
 
 pytestmark = pytest.mark.slow
 

@@ -19,9 +19,10 @@ from tests.boards.callers import Caller
 from tests.boards.radio import ON_AIR, RadioBoard
 from tests.boards.station import AccessPoint
 from tests.boards.world import World
-from tests.support import worked_example, world_loop
-from tests.support.backups import raftctl
-from tests.support.bridged import Dashboard, need_mosquitto
+from tests.support.clients import world_loop
+from tests.support.clients.backups import raftctl
+from tests.support.processes.bridged import Dashboard, need_mosquitto
+from tests.support.project import worked_example
 
 pytestmark = pytest.mark.slow
 

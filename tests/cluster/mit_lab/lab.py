@@ -37,7 +37,7 @@ from raft.wire.messages import (
 from raft.wire.seal import SEAL_BYTES
 from tests.cluster.board import US, Board
 from tests.cluster.simulator import Plan, World
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

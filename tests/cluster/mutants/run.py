@@ -1,4 +1,4 @@
-"""As host_tools/virtual/run.py, but that the node makes the mistake RAFT_MUTANT."""
+"""As host_tools/local/runtime/run.py, but that the node makes the mistake RAFT_MUTANT."""
 
 import os
 import runpy
@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parents[3]
-RUN = PROJECT / "tests" / "support" / "faulty_run.py"
+RUN = PROJECT / "tests" / "support" / "processes" / "faulty_run.py"
 
 
 def main() -> None:

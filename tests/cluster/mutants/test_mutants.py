@@ -8,7 +8,7 @@ from tests.cluster.mutants.hunting import simulate
 from tests.cluster.mutants.mutant import Mutant
 from tests.cluster.mutants.seal import MUTANTS as SEAL
 from tests.cluster.simulator import World
-from tests.support.planting import DIRECT_TESTS
+from tests.support.runner.planting import DIRECT_TESTS
 
 pytestmark = pytest.mark.slow
 

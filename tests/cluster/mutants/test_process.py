@@ -8,7 +8,7 @@ from host_tools.local.launcher import state_folder
 from host_tools.raftlib import NOTE_FILE
 from tests.cluster.mutants.persistence import WritesStayInACache
 from tests.cluster.mutants.process import MutantProcesses
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 PATIENCE_S = 60.0
 WRITES = 20  # more than stay in the cache

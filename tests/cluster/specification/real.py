@@ -23,7 +23,7 @@ from tests.cluster.network import Network, Weather
 from tests.cluster.specification.process import TracedProcesses
 from tests.cluster.specification.refine import Refinement
 from tests.cluster.specification.trace import Event, Letter, event_of
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 NODES = 3
 WEATHER = Weather(lost=0.02, doubled=0.02, late=0.05, late_ms=60)

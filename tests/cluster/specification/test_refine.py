@@ -14,7 +14,7 @@ from tests.cluster.specification.mapping import messages_of
 from tests.cluster.specification.refine import Broken, Refinement
 from tests.cluster.specification.simulated import Traced, recorded, refined
 from tests.cluster.specification.trace import Event, Found, Letter, State
-from tests.support.needs import need_micropython
+from tests.support.runner.needs import need_micropython
 
 SEEDS = 3
 MOST_SEEDS = 400  # of a mistake; most show in one of the first three

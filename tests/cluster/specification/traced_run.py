@@ -1,4 +1,4 @@
-"""host_tools/virtual/run.py, of a node that records itself; portable.
+"""host_tools/local/runtime/run.py, of a node that records itself; portable.
 
     <interpreter> /.../tests/cluster/specification/traced_run.py STATE LOCK_FD <interpreter>
 
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 
 def main() -> None:
     project = __file__[: __file__.rindex("/tests/")]
-    run = project + "/tests/support/faulty_run.py"
-    for folder in ("/firmware", "/host_tools/virtual/stubs"):
+    run = project + "/tests/support/processes/faulty_run.py"
+    for folder in ("/firmware", "/host_tools/local/runtime/stubs"):
         sys.path.insert(0, project + folder)
     sys.path.append(project)
     record_to(new_file(sys.argv[1]))

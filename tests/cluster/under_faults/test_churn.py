@@ -8,7 +8,7 @@ import sys
 
 from tests.cluster.churn import ChurnWorld
 from tests.cluster.simulator import check
-from tests.support import sample
+from tests.support.runner import sample
 
 PORTABLE = True
 SLOW = True

@@ -8,7 +8,7 @@ import pytest
 
 from host_tools.local import launcher
 from host_tools.raftlib import FIRMWARE
-from tests.support.clusters import INTERPRETERS
+from tests.support.processes.clusters import INTERPRETERS
 
 DATAGRAM_S = 10.0
 

@@ -10,7 +10,7 @@ from raft import requests
 from raft.consensus.state import FOLLOWER, LEADER
 from raft.wire.messages import APPEND, APPEND_REPLY, OK, PRE_VOTE, READ
 from tests.firmware.consensus.nodes import GRANTED, LOW_MS, letter, message
-from tests.support.target import TERM, FakeSocket, Target
+from tests.support.portable.target import TERM, FakeSocket, Target
 
 PAUSE_MS = 2 * LOW_MS
 

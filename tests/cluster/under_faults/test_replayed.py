@@ -13,8 +13,8 @@ from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.local.supervisor import Processes
 from host_tools.raftlib import handshake, messages
 from tests.cluster.lives import PATIENCE_S, calm_cluster, live, wait_for_leader
-from tests.support.clusters import INTERPRETERS
-from tests.support.rolling import wait_until_level
+from tests.support.processes.clusters import INTERPRETERS
+from tests.support.processes.rolling import wait_until_level
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ import sys
 
 from tests.cluster.board import US
 from tests.cluster.simulator import Plan, World, check
-from tests.support import sample
+from tests.support.runner import sample
 
 PORTABLE = True
 SLOW = True

@@ -10,7 +10,7 @@ from tests.cluster.board import US, Board
 from tests.cluster.calm import calm, until
 from tests.cluster.simulator import HEAL_MS, Plan, World
 from tests.firmware.storage.model import Model
-from tests.support.flash import RamFlash
+from tests.support.portable.flash import RamFlash
 
 PORTABLE = True
 SLOW = True

@@ -14,7 +14,7 @@ from raft.app.data.client import Client, Unknown
 from raft.state import kv, sessions
 from raft.state.machines import Machines
 from raft.wire import messages
-from tests.support import sealing
+from tests.support.portable import sealing
 
 NAME = "test"
 NODES = (1, 2, 3)

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import Client
-from host_tools.device.log_parser import Event, parse
+from host_tools.device.messages.log_parser import Event, parse
 from host_tools.local import launcher
-from tests.support.clusters import INTERPRETERS, KEYS, free_cluster
-from tests.support.node_process import PATIENCE_S, Process
+from tests.support.processes.clusters import INTERPRETERS, KEYS, free_cluster
+from tests.support.processes.node_process import PATIENCE_S, Process
 
 NODES = 3
 PIN = 4

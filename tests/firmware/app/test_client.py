@@ -29,7 +29,7 @@ from tests.firmware.app.client_world import (
     restore_modules,
     unknown,
 )
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 PORTABLE = True
 SLOW = True

@@ -8,7 +8,7 @@ from raft.refusals import Busy
 from raft.standalone.logged import LoggedEvents
 from raft.state.machines import Machines
 from raft.state.records import FAILED
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -5,7 +5,7 @@ import random
 
 from raft.app.data.shared import decoded, encoded
 from raft.state.json_text import read_value
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -14,10 +14,10 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.device.log_parser import Event, parse
+from host_tools.device.messages.log_parser import Event, parse
 from host_tools.raftlib import FIRMWARE
-from tests.support.clusters import free_cluster, write
-from tests.support.node_process import PATIENCE_S, Process, each_interpreter
+from tests.support.processes.clusters import free_cluster, write
+from tests.support.processes.node_process import PATIENCE_S, Process, each_interpreter
 
 pytestmark = pytest.mark.slow
 

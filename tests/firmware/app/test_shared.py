@@ -8,7 +8,7 @@ from raft import requests
 from raft.app.data.shared import Counter, Dict, decoded
 from raft.state.kv import KeyValue
 from raft.state.machines import Machines
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -12,7 +12,7 @@ from host_tools.testing import Project
 from host_tools.toolchain.firmware import features
 from raft import Node
 from raft.standalone.addresses import EXAMPLES
-from tests.support import projects
+from tests.support.project import projects
 
 # The app notes each result under the name of the member whose type it must have.
 APP = """

@@ -16,9 +16,9 @@ from typing import Any
 
 from host_tools.client import Client, ClusterError
 from host_tools.local.launcher import CPYTHON
-from tests.support.clusters import free_cluster, tells
-from tests.support.fault_injection import FAIL
-from tests.support.life import QUICK, TELLING, WIFI, Life, environment_of
+from tests.support.portable.fault_injection import FAIL
+from tests.support.processes.clusters import free_cluster, tells
+from tests.support.processes.life import QUICK, TELLING, WIFI, Life, environment_of
 
 BOARD = {"led": 2, "led_kind": "rgb", "watchdog_ms": 8000}
 ALL = "0/1"

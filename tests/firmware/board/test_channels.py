@@ -8,7 +8,7 @@ from board.radio import channels
 from board.radio.channels import GO, HAND_OVER, JOINED, JOINING, MOVE, MOVE_ALL, SEARCHING, Channels
 from host_tools.simulation.timeline import Timeline
 from tests.boards.station import AccessPoint, Station
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 STEP_MS = 125
 ELECTION_STEPS = 6

@@ -9,7 +9,7 @@ import pytest
 
 from host_tools.local.launcher import CPYTHON
 from tests.firmware.board.failing import check, live
-from tests.support.node_process import each_interpreter
+from tests.support.processes.node_process import each_interpreter
 
 pytestmark = pytest.mark.slow
 

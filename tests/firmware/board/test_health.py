@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.support.board_folder import stand_in
+from tests.support.portable.board_folder import stand_in
 
 stand_in("esp32")
 

@@ -11,12 +11,12 @@ import pytest
 
 from host_tools.client import Client, NotCommitted, Unknown
 from host_tools.config.cluster import Cluster
-from host_tools.device.log_parser import Event, parse
+from host_tools.device.messages.log_parser import Event, parse
 from host_tools.local import launcher
 from host_tools.local.replay import replay
 from host_tools.local.supervisor import Processes
-from tests.support.clusters import INTERPRETERS, free_cluster
-from tests.support.founded import until_founded
+from tests.support.processes.clusters import INTERPRETERS, free_cluster
+from tests.support.processes.founded import until_founded
 
 pytestmark = pytest.mark.slow
 

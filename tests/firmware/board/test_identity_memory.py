@@ -1,7 +1,7 @@
 """Where a board keeps the identity of its raft flash, beside that flash."""
 
-from tests.support.asserts import raises
-from tests.support.board_folder import BoardFolder
+from tests.support.portable.asserts import raises
+from tests.support.portable.board_folder import BoardFolder
 
 PORTABLE = True
 LINKED = False  # it changes board.identity's NVS

@@ -9,7 +9,7 @@ from types import SimpleNamespace, coroutine
 import pytest
 
 from board.radio.retry import FULL_DBM, LOW_DBM
-from host_tools.virtual import access_point
+from host_tools.local.runtime import access_point
 from host_tools.virtual.hardware import network_module
 from host_tools.virtual.hardware.radio import Radio
 

@@ -1,6 +1,6 @@
 """What the LED of a board shows."""
 
-from tests.support.board_folder import stand_in
+from tests.support.portable.board_folder import stand_in
 
 PORTABLE = True
 

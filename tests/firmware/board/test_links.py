@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from host_tools.config.cluster import Cluster, on_free_ports
-from host_tools.device.log_parser import Event
+from host_tools.device.messages.log_parser import Event
 from host_tools.local import launcher
-from tests.support.board_process import WIFI, Board
-from tests.support.clusters import INTERPRETERS, KEYS
-from tests.support.node_process import Process, each_interpreter
+from tests.support.processes.board_process import WIFI, Board
+from tests.support.processes.clusters import INTERPRETERS, KEYS
+from tests.support.processes.node_process import Process, each_interpreter
 
 ENTER, LINKS = "\r", "l"
 DEAD = 3

@@ -14,10 +14,10 @@ from host_tools.config.cluster import AUTO, Member, on_free_ports
 from host_tools.local import launcher
 from host_tools.raftlib import handshake
 from host_tools.virtual.loopback import ADDRESSES
-from tests.support import sealing
-from tests.support.board_process import WIFI
-from tests.support.clusters import KEYS, write
-from tests.support.node_process import PATIENCE_S, Process, each_interpreter
+from tests.support.portable import sealing
+from tests.support.processes.board_process import WIFI
+from tests.support.processes.clusters import KEYS, write
+from tests.support.processes.node_process import PATIENCE_S, Process, each_interpreter
 
 pytestmark = pytest.mark.slow
 

@@ -1,6 +1,6 @@
 """Which part of an app is blamed for a reset, and what the board then shows."""
 
-from tests.support.board_folder import stand_in
+from tests.support.portable.board_folder import stand_in
 
 PORTABLE = True
 LINKED = False  # it looks into the RTC's memory

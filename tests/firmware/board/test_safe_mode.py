@@ -5,7 +5,7 @@ import struct
 import sys
 import time
 
-from tests.support.board_folder import BoardFolder, stand_in, write
+from tests.support.portable.board_folder import BoardFolder, stand_in, write
 
 PORTABLE = True
 LINKED = False  # it changes globals of board.safe_mode

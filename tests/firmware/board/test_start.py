@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from tests.support.board_process import TOO_SMALL_KB, WIFI, Board
-from tests.support.fault_injection import SET
-from tests.support.node_process import each_interpreter
+from tests.support.portable.fault_injection import SET
+from tests.support.processes.board_process import TOO_SMALL_KB, WIFI, Board
+from tests.support.processes.node_process import each_interpreter
 
 pytestmark = pytest.mark.slow
 

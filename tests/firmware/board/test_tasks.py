@@ -3,9 +3,9 @@
 import asyncio
 
 from raft.interpreter import sleep_ms
-from tests.support.board_folder import new_path, stand_in
-from tests.support.flash import RamFlash
-from tests.support.keys import SECRET
+from tests.support.portable.board_folder import new_path, stand_in
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.keys import SECRET
 
 PORTABLE = True
 SLOW_TESTS = ("test_a_node_ends_whose_program_has_left_no_memory_to_tell_of_it",)

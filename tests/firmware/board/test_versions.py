@@ -9,7 +9,7 @@ import pytest
 
 from board import versions
 from board.versions import BACK, FOLDERS, NEW, NOW, TRIED
-from tests.support.board_folder import stand_in
+from tests.support.portable.board_folder import stand_in
 
 NEWER, OLDER = FOLDERS
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import Client
-from tests.support.clusters import free_cluster
-from tests.support.life import QUICK, Life, environment_of
-from tests.support.node_process import PATIENCE_S, each_interpreter
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.life import QUICK, Life, environment_of
+from tests.support.processes.node_process import PATIENCE_S, each_interpreter
 
 pytestmark = pytest.mark.slow
 

@@ -24,9 +24,9 @@ from raft.wire.messages import (
     Codec,
     Message,
 )
-from tests.support.flash import RamFlash
-from tests.support.sealing import codec as codec_of
-from tests.support.sealing import opened
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.sealing import codec as codec_of
+from tests.support.portable.sealing import opened
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ Portable. One seed gives one sequence of events, on every interpreter.
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.core import Busy
 from tests.firmware.consensus.nodes import group_of
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from tests.firmware.consensus.nodes import (
     group_of,
     settled_leader,
 )
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 PORTABLE = True
 

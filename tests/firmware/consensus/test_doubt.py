@@ -37,8 +37,8 @@ from tests.firmware.consensus.nodes import (
     settled_leader,
 )
 from tests.firmware.storage.model import read_snapshot
-from tests.support.dice import Dice
-from tests.support.flash import CUT_STRIDE, PowerCut, RamFlash
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import CUT_STRIDE, PowerCut, RamFlash
 
 PORTABLE = True
 

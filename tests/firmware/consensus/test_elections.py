@@ -19,7 +19,7 @@ from raft.wire.messages import (
     VOTE_REPLY,
 )
 from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, LOW_MS, Member, group_of
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -27,7 +27,7 @@ from raft.wire.messages import (
     Message,
 )
 from tests.firmware.consensus.nodes import HIGH_MS, Member, group_of, settled_leader
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -17,7 +17,7 @@ from raft.wire.messages import (
     VOTE_REPLY,
 )
 from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Member, group_of
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 PORTABLE = True
 

@@ -34,7 +34,7 @@ from tests.firmware.consensus.nodes import (
     pieces,
     settled_leader,
 )
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -22,8 +22,8 @@ from tests.firmware.consensus.nodes import (
     letter,
     settled_leader,
 )
-from tests.support.asserts import raises
-from tests.support.flash import PowerCut
+from tests.support.portable.asserts import raises
+from tests.support.portable.flash import PowerCut
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -24,7 +24,7 @@ from tests.firmware.consensus.nodes import (
     pieces,
 )
 from tests.firmware.storage.model import read_snapshot
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

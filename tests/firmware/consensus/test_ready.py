@@ -24,7 +24,7 @@ from tests.firmware.consensus.nodes import (
     letter,
     settled_leader,
 )
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -19,9 +19,9 @@ from tests.firmware.consensus.nodes import (
 )
 from tests.firmware.consensus.storm import Storm
 from tests.firmware.storage.model import read_snapshot
-from tests.support.asserts import raises
-from tests.support.dice import Dice
-from tests.support.flash import PowerCut
+from tests.support.portable.asserts import raises
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import PowerCut
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -15,8 +15,8 @@ from raft.wire.messages import (
 )
 from tests.firmware.consensus.nodes import Member, entries, letter, pieces, settled_leader
 from tests.firmware.storage.model import read_snapshot
-from tests.support.asserts import raises
-from tests.support.flash import PowerCut
+from tests.support.portable.asserts import raises
+from tests.support.portable.flash import PowerCut
 
 PORTABLE = True
 

@@ -2,7 +2,7 @@
 
 from raft.app.daytime.spelling import parse
 from raft.app.daytime.timetable import local_time, next_time
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -2,7 +2,7 @@
 
 from raft.node.founding.claims import FRESH, UNMARKED, claim_in, record_of
 from raft.storage.store import Store
-from tests.support.flash import RamFlash
+from tests.support.portable.flash import RamFlash
 
 PORTABLE = True
 RECORD = b"*\0\0*\0\0\0\0\1\2\2\xfe\7"

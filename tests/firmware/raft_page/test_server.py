@@ -25,7 +25,7 @@ from raft_page import access, connection
 from raft_page.access import Access
 from raft_page.connection import Connection, Refusal
 from tests.boards import deployed
-from tests.support.raw_http import connected, exchange, reply_on, request, rows, signed
+from tests.support.clients.raw_http import connected, exchange, reply_on, request, rows, signed
 from tests.support.waiting import until
 
 PASSWORD = "rain or shine"

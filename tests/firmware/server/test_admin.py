@@ -23,7 +23,7 @@ from tests.firmware.consensus.nodes import (
     group_of,
     settled_leader,
 )
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

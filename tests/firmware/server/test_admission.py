@@ -10,7 +10,7 @@ from raft.state import sessions
 from raft.state.kv import TABLE
 from raft.state.sessions import MAX_SESSIONS, RETRIES_S, SESSION_S, SMALL_SESSIONS
 from raft.wire.messages import COMMAND, ENTRIES_BYTES, ENTRY_HEADER_BYTES
-from tests.support.solo import Chip, Solo, found, put
+from tests.support.portable.solo import Chip, Solo, found, put
 
 BOARD = 9
 

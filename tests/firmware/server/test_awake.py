@@ -9,10 +9,10 @@ import raft.node.node
 from raft.node import pacing, wiring
 from raft.wire import messages
 from tests.firmware.consensus.nodes import letter
-from tests.support.events import Calls
-from tests.support.keys import SECRET
-from tests.support.sealing import codec_to
-from tests.support.solo import Chip, Solo, offline, put
+from tests.support.portable.events import Calls
+from tests.support.portable.keys import SECRET
+from tests.support.portable.sealing import codec_to
+from tests.support.portable.solo import Chip, Solo, offline, put
 
 HEARTBEAT_MS = 30
 

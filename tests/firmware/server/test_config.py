@@ -2,9 +2,9 @@
 
 from raft.config import ConfigError, checked
 from raft.wire.seal import Key
-from tests.support.asserts import raises
-from tests.support.keys import SECRET
-from tests.support.sealing import key
+from tests.support.portable.asserts import raises
+from tests.support.portable.keys import SECRET
+from tests.support.portable.sealing import key
 
 PORTABLE = True
 

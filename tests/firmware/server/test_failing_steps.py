@@ -11,15 +11,15 @@ from raft.node.server.service import MAX_MEMORY_ERRORS
 from raft.state.sessions import OPEN, entry
 from raft.wire.messages import COMMAND, WRITE
 from raft.wire.udp import Endpoint, resolve
-from tests.support.asserts import raises
-from tests.support.failing_node import (
+from tests.support.portable.asserts import raises
+from tests.support.portable.failing_node import (
     Told,
     close,
     failure_of_serving,
     node_that_leads,
     raising,
 )
-from tests.support.solo import found
+from tests.support.portable.solo import found
 
 PORTABLE = True
 

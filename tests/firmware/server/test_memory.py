@@ -10,8 +10,8 @@ from raft.node.server.request import Request
 from raft.node.server.service import SHORTAGE_MS
 from raft.node.wiring import DEFER_MS
 from raft.wire.messages import BUSY, MEMBERS, OK
-from tests.support.flash import RamFlash
-from tests.support.solo import SECTORS, Solo
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.solo import SECTORS, Solo
 
 
 @pytest.fixture

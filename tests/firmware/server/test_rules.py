@@ -2,7 +2,7 @@
 
 from raft.state.sessions import OPEN, entry
 from raft.wire.messages import COMMAND
-from tests.support.failing_node import Told, close, node_that_leads
+from tests.support.portable.failing_node import Told, close, node_that_leads
 
 PORTABLE = True
 

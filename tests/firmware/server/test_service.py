@@ -24,12 +24,12 @@ from raft.wire.messages import (
     WRITE,
 )
 from tests.firmware.consensus.nodes import CLUSTER, letter
-from tests.support.asserts import raises
-from tests.support.events import Calls
-from tests.support.flash import RamFlash
-from tests.support.keys import SECRET
-from tests.support.sealing import caller_of, codec_to
-from tests.support.solo import SECTORS, Wire, found, offline
+from tests.support.portable.asserts import raises
+from tests.support.portable.events import Calls
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.keys import SECRET
+from tests.support.portable.sealing import caller_of, codec_to
+from tests.support.portable.solo import SECTORS, Wire, found, offline
 
 PORTABLE = True
 

@@ -8,7 +8,7 @@ from raft.members import MAX_MEMBERS
 from raft.node.report import member_states, pages, status
 from raft.node.report.status import LAST_CHECKSUM
 from raft.wire.messages import MAX_NUMBER, MAX_REPLY
-from tests.support.largest import largest
+from tests.support.portable.largest import largest
 
 PORTABLE = True
 SLOW_TESTS = ("test_pages_lose_nothing_and_the_first_has_only_whole_fields",)

@@ -6,7 +6,13 @@ from raft.state.sessions import OPEN, command, entry, restamped
 from raft.wire import messages
 from raft.wire.messages import APPEND, COMMAND, RESCUE
 from tests.firmware.consensus.nodes import Member, entries, settled_leader
-from tests.support.failing_node import Told, close, failure_of_serving, node_that_leads, raising
+from tests.support.portable.failing_node import (
+    Told,
+    close,
+    failure_of_serving,
+    node_that_leads,
+    raising,
+)
 
 PORTABLE = True
 

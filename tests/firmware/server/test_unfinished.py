@@ -14,7 +14,7 @@ from raft.node.server import service
 from raft.state import listing
 from raft.wire.messages import ADMIN, APPEND, COMMAND, LOCAL, MEMBERS, OK, READ, STATUS
 from tests.firmware.consensus.nodes import letter
-from tests.support.target import TERM, Target
+from tests.support.portable.target import TERM, Target
 
 HALF_A_HEARTBEAT_MS = HEARTBEAT_MS // 2
 SLOW = [

@@ -23,7 +23,7 @@ from raft.wire import messages
 from raft.wire.access import ADMIN, OWNER, READ, credential
 from raft.wire.messages import BAD, BUSY, GONE, NOT_LEADER, OK
 from raft.wire.seal import KEY_BYTES, Key
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 PORTABLE = True
 

@@ -4,7 +4,7 @@ from raft import requests
 from raft.state import kv, listing
 from raft.state.kv import KeyValue
 from raft.state.machines import Machines
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -8,7 +8,7 @@ from raft.state.expiry import CODE_BYTES, DEADLINE_RAM_BYTES, growth
 from raft.state.kv import MAX_EXPIRY_S, KeyValue
 from raft.state.machines import BROKEN, EXPIRING, Machines
 from raft.state.sessions import BY_LEADER, Sessions
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -7,8 +7,8 @@ from raft.state import kv, listing
 from raft.state.kv import KeyValue
 from raft.state.machines import Machines
 from raft.state.records import MAX_ANSWER
-from tests.support.asserts import raises
-from tests.support.dice import Dice
+from tests.support.portable.asserts import raises
+from tests.support.portable.dice import Dice
 
 PORTABLE = True
 

@@ -3,7 +3,7 @@
 from raft.state.kv import KeyValue
 from raft.state.machines import BROKEN, MAX_NAME, Machines, NoMachine
 from raft.state.sessions import OPEN, Sessions, command, entry
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

@@ -15,7 +15,7 @@ from raft.state.sessions import (
     head_of,
     is_distinct,
 )
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 PORTABLE = True
 

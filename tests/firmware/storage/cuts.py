@@ -1,8 +1,8 @@
 """What a flash is about to do, and what a power cut in the middle of it leaves; portable."""
 
-from tests.support.asserts import raises
-from tests.support.dice import Dice
-from tests.support.flash import PAGE_BYTES, SECTOR_BYTES, PowerCut, RamFlash
+from tests.support.portable.asserts import raises
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import PAGE_BYTES, SECTOR_BYTES, PowerCut, RamFlash
 
 ERASE = -1  # in place of an offset
 

@@ -20,8 +20,8 @@ from raft.storage.store import Store
 from raft.wire.messages import COMMAND, MAX_PIECE, NOOP
 from tests.firmware.storage.cuts import ERASE, Operation, WatchedFlash
 from tests.firmware.storage.model import NODE, Install, Model, Write, read_snapshot
-from tests.support.dice import Dice
-from tests.support.flash import SECTOR_BYTES, PowerCut, RamFlash
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import SECTOR_BYTES, PowerCut, RamFlash
 
 SECTORS = 18
 KEYS = 28

@@ -8,7 +8,7 @@ from raft.storage.note_file import NOTE_FILE, NoteFile
 from raft.storage.recovery import check_note, identify, needs_mending
 from raft.storage.store import Store
 from tests.firmware.storage.model import NODE
-from tests.support.flash import RamFlash
+from tests.support.portable.flash import RamFlash
 
 SECTORS = 24
 IDENTITY = 77

@@ -3,8 +3,8 @@
 from raft.storage.ring import Compacted
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND, NOOP
-from tests.support.dice import Dice
-from tests.support.flash import SECTOR_BYTES, RamFlash
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import SECTOR_BYTES, RamFlash
 
 NODE = 1
 LONGEST = 1200  # bytes of one entry's data (messages.MAX_DATA)

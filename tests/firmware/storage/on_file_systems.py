@@ -9,7 +9,7 @@ from raft.standalone.log_owner import Owner
 from raft.storage.files import FileDevice
 from tests.firmware.storage.cuts import ERASE
 from tests.firmware.storage.life import Life, check_image
-from tests.support.flash import RamFlash
+from tests.support.portable.flash import RamFlash
 
 SECTORS = 24
 IDENTITY = 77

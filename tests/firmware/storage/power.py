@@ -18,7 +18,7 @@ from typing import Any
 
 from tests.firmware.storage.cuts import Operation
 from tests.firmware.storage.life import Life, check, check_again
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 AGAIN = 41  # operations from one with a second power cut to the next
 PIECES = 24  # into which a life is cut, so that all processes end at one time

@@ -31,7 +31,7 @@ from tests.firmware.storage.cuts import ERASE
 from tests.firmware.storage.life import Life
 from tests.firmware.storage.media import IDENTITY, SECTORS, FlashFile, Folder, Ring
 from tests.firmware.storage.model import Write, contents, read_snapshot
-from tests.support.flash import SECTOR_BYTES, RamFlash
+from tests.support.portable.flash import SECTOR_BYTES, RamFlash
 
 MEDIA = {"ring": Ring, "folder": Folder, "raft.flash": FlashFile}
 OUTCOMES = "whole", "announced", "needless", "unnoted", "repeated", "silent", "stuck"

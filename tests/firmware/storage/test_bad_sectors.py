@@ -15,8 +15,8 @@ from tests.firmware.storage.model import (
     random_write,
     read_snapshot,
 )
-from tests.support.dice import Dice
-from tests.support.flash import SECTOR_BYTES, RamFlash
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import SECTOR_BYTES, RamFlash
 
 PORTABLE = True
 SLOW = True

@@ -14,10 +14,10 @@ from raft.state import kv, sessions
 from raft.state.blobs import SHORT_VALUE
 from raft.storage.ring import RESERVE
 from raft.wire.messages import COMMAND
-from tests.support.events import Calls
-from tests.support.flash import RamFlash
-from tests.support.keys import SECRET
-from tests.support.solo import found, offline
+from tests.support.portable.events import Calls
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.keys import SECRET
+from tests.support.portable.solo import found, offline
 
 LENGTHS = 0, 1, SHORT_VALUE, SHORT_VALUE + 1, 100, 490, 512, 700, kv.MAX_VALUE
 

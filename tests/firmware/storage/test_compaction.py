@@ -2,8 +2,8 @@
 
 from raft.storage.compaction import FULL_SHARE
 from tests.firmware.storage.model import read_snapshot
-from tests.support.flash import RamFlash
-from tests.support.solo import SECTORS, Solo
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.solo import SECTORS, Solo
 
 PORTABLE = True
 SLOW_TESTS = ("test_no_snapshot_of_an_old_commit_index_takes_the_room_of_the_next",)

@@ -15,9 +15,9 @@ from raft.storage.store import Store
 from raft.wire.messages import COMMAND, NOOP
 from tests.firmware.storage.cuts import Operation, WatchedFlash
 from tests.firmware.storage.model import NODE, Model, Write, contents, opened, random_write
-from tests.support.asserts import raises
-from tests.support.dice import Dice
-from tests.support.flash import SECTOR_BYTES, RamFlash
+from tests.support.portable.asserts import raises
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import SECTOR_BYTES, RamFlash
 
 PORTABLE = True
 SLOW = True

@@ -10,7 +10,7 @@ from raft.storage.folder import FolderLock, make_folder
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND
 from tests.firmware.storage.folders import Folder, remove
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 SECTORS = 16

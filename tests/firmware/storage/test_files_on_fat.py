@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from host_tools.folders import FIRMWARE
-from tests.support.needs import need_micropython
+from tests.support.runner.needs import need_micropython
 
 SCRIPT = """
 import vfs

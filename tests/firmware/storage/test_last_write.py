@@ -9,7 +9,7 @@ from raft.storage.last_write import write_again
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND
 from tests.firmware.storage.folders import Folder
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 LINKED = False  # Only a computer has such files.

@@ -4,8 +4,8 @@ import sys
 
 from raft.storage.store import Store
 from tests.firmware.storage.model import NODE, Model, contents, opened, random_write
-from tests.support.dice import Dice
-from tests.support.flash import SECTOR_BYTES, RamFlash
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import SECTOR_BYTES, RamFlash
 
 PORTABLE = True
 SLOW = True

@@ -7,8 +7,8 @@ from raft.storage.ring import RESERVE
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND, ENTRIES_BYTES, ENTRY_HEADER_BYTES
 from tests.firmware.storage.model import NODE, opened
-from tests.support.dice import Dice
-from tests.support.flash import RamFlash
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import RamFlash
 
 PORTABLE = True
 SLOW_TESTS = ("test_a_log_is_what_was_appended_and_not_dropped",)

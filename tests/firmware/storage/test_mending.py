@@ -7,9 +7,9 @@ from raft.storage.recovery import needs_mending
 from raft.storage.ring import StoreError, StoreFull
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND
-from tests.support.asserts import raises
-from tests.support.dice import Dice
-from tests.support.flash import PowerCut, RamFlash
+from tests.support.portable.asserts import raises
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import PowerCut, RamFlash
 
 PORTABLE = True
 SLOW_TESTS = (

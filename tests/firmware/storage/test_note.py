@@ -11,8 +11,8 @@ from raft.storage.sector import SECTOR_BYTES
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND
 from tests.firmware.storage.folders import Folder
-from tests.support.asserts import raises
-from tests.support.flash import RamFlash
+from tests.support.portable.asserts import raises
+from tests.support.portable.flash import RamFlash
 
 PORTABLE = True
 LINKED = False  # Only the library has the note's file.

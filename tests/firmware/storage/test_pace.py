@@ -5,8 +5,8 @@ from raft.node.housekeeping import MAX_PACE_SLICES
 from raft.state import sessions
 from raft.storage.compaction import sectors_needed
 from raft.wire.messages import COMMAND, MAX_DATA
-from tests.support.flash import RamFlash
-from tests.support.solo import SECTORS, Solo
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.solo import SECTORS, Solo
 
 PORTABLE = True
 

@@ -10,8 +10,8 @@ import sys
 
 from tests.firmware.storage.cuts import ERASE, Operation
 from tests.firmware.storage.life import Life, check, check_again, check_image
-from tests.support.dice import Dice
-from tests.support.flash import CUT_STRIDE
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import CUT_STRIDE
 
 PORTABLE = True
 SLOW_TESTS = (

@@ -5,9 +5,9 @@ from raft.storage.sector import BUFFER_BYTES, HEADER_BYTES, RECORD_BYTES, record
 from raft.storage.store import ERASED_AHEAD, PAGE_BYTES, Store
 from raft.wire.messages import COMMAND, MAX_DATA, NOOP
 from tests.firmware.storage.model import NODE, Model, Write, contents, opened
-from tests.support.asserts import raises
-from tests.support.dice import Dice
-from tests.support.flash import CUT_STRIDE, SECTOR_BYTES, PowerCut, RamFlash
+from tests.support.portable.asserts import raises
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import CUT_STRIDE, SECTOR_BYTES, PowerCut, RamFlash
 
 PORTABLE = True
 SLOW_TESTS = ("test_a_power_cut_behind_a_device_fault_leaves_the_old_log_or_a_part_of_the_new",)

@@ -14,9 +14,9 @@ from tests.firmware.storage.model import (
     opened,
     read_snapshot,
 )
-from tests.support.asserts import raises
-from tests.support.dice import Dice
-from tests.support.flash import SECTOR_BYTES, PowerCut, RamFlash
+from tests.support.portable.asserts import raises
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import SECTOR_BYTES, PowerCut, RamFlash
 
 PORTABLE = True
 SLOW_TESTS = ("test_the_ring_goes_round_again_and_again",)

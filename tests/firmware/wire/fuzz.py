@@ -52,10 +52,10 @@ from raft.wire.messages import (
 from raft.wire.seal import Key, Session, keys_of
 from raft.wire.udp import AUTO, resolve
 from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, letter
-from tests.support import sealing
-from tests.support.dice import Dice
-from tests.support.flash import RamFlash
-from tests.support.keys import SECRET
+from tests.support.portable import sealing
+from tests.support.portable.dice import Dice
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.keys import SECRET
 
 CLUSTER = "test"
 TERM = 3

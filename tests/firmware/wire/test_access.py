@@ -21,7 +21,7 @@ from raft.wire.access import (
 from raft.wire.client_codec import TRIES, Caller
 from raft.wire.messages import MAX_DATAGRAM, MAX_NUMBER, MAX_REPLY, OK, STALE, STATUS
 from raft.wire.seal import KEY_BYTES, WINDOW, Key
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -5,11 +5,11 @@ from raft.node.events import Events
 from raft.node.node import Node
 from raft.remote.connection import Connection
 from raft.wire.udp import host_of
-from tests.support.asserts import raises
-from tests.support.failing_node import close
-from tests.support.flash import RamFlash
-from tests.support.keys import SECRET
-from tests.support.solo import SECTORS
+from tests.support.portable.asserts import raises
+from tests.support.portable.failing_node import close
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.keys import SECRET
+from tests.support.portable.solo import SECTORS
 
 PORTABLE = True
 

@@ -3,7 +3,7 @@
 from raft.consensus.state import FOLLOWER
 from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND
 from tests.firmware.consensus.nodes import letter, message
-from tests.support.target import TERM, Target
+from tests.support.portable.target import TERM, Target
 
 
 def answer(target: Target, in_place: bool, **says: int) -> list[object]:

@@ -35,8 +35,8 @@ from tests.firmware.wire.samples import (
     unhex,
     writable,
 )
-from tests.support.dice import Dice
-from tests.support.heap import allocated
+from tests.support.portable.dice import Dice
+from tests.support.portable.heap import allocated
 
 PORTABLE = True
 

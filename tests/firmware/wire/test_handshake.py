@@ -17,10 +17,10 @@ from raft.wire.handshake import (
 from raft.wire.messages import Codec
 from raft.wire.seal import MAX_SENT, Seal
 from raft.wire.udp import BROADCAST, host_of, resolve, with_port
-from tests.support import sealing
-from tests.support.events import Calls
-from tests.support.flash import RamFlash
-from tests.support.keys import SECRET
+from tests.support.portable import sealing
+from tests.support.portable.events import Calls
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.keys import SECRET
 
 PORTABLE = True
 SLOW_TESTS = ("test_what_gets_lost_is_sent_again",)

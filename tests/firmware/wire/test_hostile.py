@@ -43,8 +43,8 @@ from raft.wire.messages import (
 from raft.wire.seal import REQUEST, SEAL_BYTES, TAG_BYTES
 from raft.wire.udp import Endpoint
 from tests.firmware.consensus.nodes import letter, message
-from tests.support import sealing
-from tests.support.target import CLUSTER, TERM, Target
+from tests.support.portable import sealing
+from tests.support.portable.target import CLUSTER, TERM, Target
 
 EXAMPLES = 100
 BATCH = 1000  # mutations per example

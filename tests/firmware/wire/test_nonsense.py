@@ -30,7 +30,7 @@ from raft.wire.messages import (
     WRITE,
 )
 from tests.firmware.consensus.nodes import letter
-from tests.support.target import Target
+from tests.support.portable.target import Target
 
 LIVES = 20  # of a node in each role
 MESSAGES = 150  # in each

@@ -10,9 +10,9 @@ from raft.wire.access import READ, WRITE, credential
 from raft.wire.client_codec import Caller
 from tests.firmware.wire import fuzz
 from tests.firmware.wire.fuzz import IS_MICROPYTHON, MAX_GROWN, Victim, sweep
-from tests.support import sealing
-from tests.support.asserts import raises
-from tests.support.dice import Dice
+from tests.support.portable import sealing
+from tests.support.portable.asserts import raises
+from tests.support.portable.dice import Dice
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

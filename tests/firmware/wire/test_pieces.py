@@ -13,8 +13,8 @@ from raft.wire.messages import (
 )
 from raft.wire.udp import MAX_SEARCHES, Endpoint
 from tests.firmware.consensus.nodes import letter
-from tests.support import sealing
-from tests.support.dice import Dice
+from tests.support.portable import sealing
+from tests.support.portable.dice import Dice
 
 PORTABLE = True
 SLOW_TESTS = ("test_any_mixture_of_strangers_and_peers_lets_all_peers_through",)

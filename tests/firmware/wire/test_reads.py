@@ -23,7 +23,7 @@ from raft.wire.messages import (
 )
 from raft.wire.messages import LEADER as LEADER_ONLY
 from tests.firmware.consensus.nodes import letter, message
-from tests.support.target import TERM, Target
+from tests.support.portable.target import TERM, Target
 
 QUERY = requests.get_query(b"key")
 

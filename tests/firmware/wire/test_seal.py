@@ -17,8 +17,8 @@ from raft.wire.seal import (
     is_same,
     nonce,
 )
-from tests.support.dice import Dice
-from tests.support.heap import allocated
+from tests.support.portable.dice import Dice
+from tests.support.portable.heap import allocated
 
 PORTABLE = True
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from host_tools.folders import FIRMWARE
-from tests.support.needs import need_micropython
+from tests.support.runner.needs import need_micropython
 
 SCENES = (
     "without_waking_its_task", "error_reaches_the_task", "reopened_by_the_handler",

@@ -4,14 +4,14 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from host_tools.client import schedules
+from host_tools.client.reports import schedules
 from host_tools.config import bridge_settings
 from host_tools.config.cluster import ClusterFileError
 from tests.host_tools.bridge.garden import APP, BUTTON, CLOCK, START
 from tests.host_tools.cli.running import LONG, run
-from tests.support.bridged import need_mosquitto, rigged
-from tests.support.clusters import free_cluster
-from tests.support.projects import HEAD
+from tests.support.processes.bridged import need_mosquitto, rigged
+from tests.support.processes.clusters import free_cluster
+from tests.support.project.projects import HEAD
 
 ACTIONS = "".join(
     f"{BUTTON}action = {action}\n" for action in ('"stop"', '"pause"\nfor_s = 86400', '"unpause"')

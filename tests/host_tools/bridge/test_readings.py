@@ -8,8 +8,8 @@ import pytest
 from host_tools.ops.deploy.checks.settings import tidy
 from host_tools.ui.web.owner import Owner
 from tests.host_tools.cli.running import LONG, run
-from tests.support.bridged import UNAVAILABLE, need_mosquitto, rigged
-from tests.support.projects import HEAD
+from tests.support.processes.bridged import UNAVAILABLE, need_mosquitto, rigged
+from tests.support.project.projects import HEAD
 
 APP = """
 air = node.reading("air", unit="°C", max_age_s=20)

@@ -15,8 +15,14 @@ from host_tools.cli import main
 from host_tools.config.bridge_settings import LOCK_KEY, Mqtt
 from host_tools.config.free_ports import free_port
 from tests.boards.apps.broker import HOST
-from tests.support.bridged import ENTITIES, PATIENCE_S, UNAVAILABLE, need_mosquitto, rigged
-from tests.support.founded import until_founded
+from tests.support.processes.bridged import (
+    ENTITIES,
+    PATIENCE_S,
+    UNAVAILABLE,
+    need_mosquitto,
+    rigged,
+)
+from tests.support.processes.founded import until_founded
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ from click.testing import CliRunner, Result
 
 from host_tools.cli.group import main
 from host_tools.raftlib import messages
-from tests.support.fake import Behaviour, Reply, Request
+from tests.support.clients.fake import Behaviour, Reply, Request
 
 LONG = ("--timeout", "20")
 

@@ -9,16 +9,18 @@ import pytest
 
 from host_tools.bridge import discovery
 from host_tools.client import NotCommitted, Refused, snapshot
-from host_tools.client.membership import Known
-from host_tools.client.status import Status, parsed
-from host_tools.ops import capacity, jobs, majority, members, quorum, survey, verdict
+from host_tools.client.reports.membership import Known
+from host_tools.client.reports.status import Status, parsed
 from host_tools.ops.deploy import runs
 from host_tools.ops.deploy.order import Majority
+from host_tools.ops.diagnosis import jobs, majority, survey, verdict
+from host_tools.ops.membership import members, quorum
+from host_tools.ops.memory import capacity
 from host_tools.raftlib import ROLES, messages
 from host_tools.testing import Project
 from tests.host_tools.cli.running import LONG, run
-from tests.support import projects
-from tests.support.fake import Reply, fake_cluster, members_answer
+from tests.support.clients.fake import Reply, fake_cluster, members_answer
+from tests.support.project import projects
 
 PUMP = """
 @node.schedule("pump", every_s=3600)

@@ -5,7 +5,7 @@ from click.testing import CliRunner
 
 from host_tools.cli.group import main
 from host_tools.cli.options import NOT_POSSIBLE
-from tests.support.fake import fake_cluster, leads
+from tests.support.clients.fake import fake_cluster, leads
 
 
 @pytest.fixture

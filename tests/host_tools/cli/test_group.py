@@ -11,8 +11,8 @@ from host_tools.config.cluster import Cluster, Member, load
 from host_tools.raftlib import FIRMWARE, Store
 from raft.version import VERSION
 from tests.host_tools.cli.running import LONG, answers_status, run
-from tests.support.client_time import client_time  # noqa: F401
-from tests.support.fake import Behaviour, fake_cluster, follows, leads, silent
+from tests.support.clients.client_time import client_time  # noqa: F401
+from tests.support.clients.fake import Behaviour, fake_cluster, follows, leads, silent
 
 OK, NEGATIVE, NOT_POSSIBLE, NOT_COMMITTED, UNKNOWN = range(5)
 SHORT = ("--timeout", "0.3")

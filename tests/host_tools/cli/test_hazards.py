@@ -6,7 +6,7 @@ from host_tools import dry_run
 from host_tools.client import Refused
 from host_tools.config import cluster
 from host_tools.ops.deploy.checks import apps
-from tests.support import projects
+from tests.support.project import projects
 
 pytestmark = pytest.mark.slow
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from host_tools.client.membership import Known, Membership
-from host_tools.client.status import parsed
-from host_tools.ops import health, jobs
+from host_tools.client.reports.membership import Known, Membership
+from host_tools.client.reports.status import parsed
+from host_tools.ops.diagnosis import health, jobs
 from host_tools.raftlib import limits, messages
 from tests.host_tools.cli.running import LONG, answers_status, run
-from tests.support.fake import Reply, fake_cluster
+from tests.support.clients.fake import Reply, fake_cluster
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from click.testing import CliRunner
 from host_tools.cli.group import main
 from host_tools.client import Client
 from host_tools.raftlib import hold_format
-from tests.support.fake import fake_cluster, leads
+from tests.support.clients.fake import fake_cluster, leads
 
 
 @pytest.fixture

@@ -12,16 +12,15 @@ from click.testing import CliRunner, Result
 
 from host_tools.cli import main
 from host_tools.cli.commands import recover as recover_command
-from host_tools.client.membership import Known
+from host_tools.client.reports.membership import Known
 from host_tools.config.cluster import LOOPBACK, Member, load
 from host_tools.device import detect, ports
 from host_tools.device.detect import Asked
-from host_tools.ops import members as procedures
+from host_tools.ops.membership import members as procedures
 from host_tools.raftlib import admin, messages
 from host_tools.raftlib import members as records
-from tests.support.client_time import client_time  # noqa: F401
-from tests.support.clusters import write
-from tests.support.fake import (
+from tests.support.clients.client_time import client_time  # noqa: F401
+from tests.support.clients.fake import (
     Behaviour,
     Reply,
     Request,
@@ -30,6 +29,7 @@ from tests.support.fake import (
     silent,
     without_names,
 )
+from tests.support.processes.clusters import write
 
 OK, NOT_POSSIBLE, NOT_COMMITTED = 0, 2, 3
 SHORT = ("--timeout", "0.3")
@@ -178,7 +178,9 @@ def test_a_new_node_on_ports_of_another_is_not_added(file: Path) -> None:
     with three(file, leader):
         text = file.read_text()
 
-        result = run(file, "add", "4", "--port", "2", *LONG)  # node 2's own (tests/support/fake.py)
+        result = run(
+            file, "add", "4", "--port", "2", *LONG
+        )  # node 2's own (tests/support/clients/fake.py)
 
         assert (result.exit_code, leader.changes) == (NOT_POSSIBLE, [])
         assert "port is 2, which is the port of node 2 too" in result.stderr

@@ -20,7 +20,7 @@ from host_tools.cli.examples import EXAMPLES
 from host_tools.folders import PACKAGE
 from tests.boards.board import PROMPT, flashed
 from tests.boards.several_boards import CHIP, PASSWORD, Desk
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 from tests.support.waiting import until
 
 # Sources for version control, and a folder that has only private folders
@@ -47,12 +47,14 @@ OWN_WRITERS = {
     "the helper itself": ("files.py",),
     "sources": ("config/cluster.py", "starter/"),
     "MicroPython and the wheel": ("micropython.py", "packaging.py", "device/downloads.py"),
-    "in a node's private folder": ("compat/windows.py", "local/launcher.py", "virtual/"),
+    "in a node's private folder": (
+        "compat/windows.py", "local/launcher.py", "local/runtime/", "virtual/",
+    ),
     "in a temporary folder, which is private": (
         "cli/commands/demo.py", "cli/commands/view.py", "dry_run/", "local/twin.py", "simulation/",
         "toolchain/firmware/page_server.py", "toolchain/mpy/compiler.py",
     ),
-    "a node's last address": ("client/address_book.py",),
+    "a node's last address": ("client/finding/address_book.py",),
     "the time of a cache's entry": ("toolchain/firmware/cache.py",),
 }  # fmt: skip
 

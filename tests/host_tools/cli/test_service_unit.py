@@ -10,8 +10,8 @@ import pytest
 
 from host_tools import manual
 from host_tools.client import Client
-from tests.support.clusters import free_cluster
-from tests.support.needs import lacking
+from tests.support.processes.clusters import free_cluster
+from tests.support.runner.needs import lacking
 
 PATIENCE_S = 60.0
 

@@ -6,8 +6,8 @@ import pytest
 
 from host_tools.raftlib import messages
 from tests.host_tools.cli.running import answers_status, run
-from tests.support.client_time import client_time  # noqa: F401
-from tests.support.fake import Reply, fake_cluster
+from tests.support.clients.client_time import client_time  # noqa: F401
+from tests.support.clients.fake import Reply, fake_cluster
 
 pytestmark = pytest.mark.slow
 

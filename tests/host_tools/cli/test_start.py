@@ -8,7 +8,7 @@ import pytest
 
 from host_tools.cli.group import COMMANDS, main
 from tests.host_tools.cli.running import answers_status, run
-from tests.support.fake import fake_cluster, leads
+from tests.support.clients.fake import fake_cluster, leads
 
 SLOW = {"asyncio", "esptool", "mpremote", "tomlkit", "tzlocal"}
 LISTING_MODULES = """\

@@ -11,7 +11,7 @@ from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.config.cluster import Cluster, Member
 from host_tools.device import detect, ports
 from host_tools.device.detect import Asked, Silent
-from tests.support.clusters import give_key
+from tests.support.processes.clusters import give_key
 
 MACS = ["24:0a:c4:00:00:01", "24:0a:c4:00:00:02", "24:0a:c4:00:00:03"]
 PORTS = ["/dev/ttyUSB0", "/dev/ttyUSB1", "/dev/ttyUSB2"]

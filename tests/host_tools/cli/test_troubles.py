@@ -22,7 +22,7 @@ from host_tools.config.cluster import DEFAULT_FILE, Cluster, Member, on_desk
 from host_tools.device import detect, flashing, ports, search
 from host_tools.device.detect import Asked
 from host_tools.device.flashing import FlashError
-from tests.support.clusters import KEYS, give_key
+from tests.support.processes.clusters import KEYS, give_key
 
 NEEDS_NOTHING = ["demo", "manual", "micropython"]
 ARGUMENTS = {"cas": ["k", "old", "new"], "replace": ["2", "4"], "credential": ["x"]}
@@ -176,7 +176,7 @@ def test_a_kind_of_board_that_can_not_be(
     monkeypatch.setattr(boards, "names", lambda *folder: ["mine"])
     monkeypatch.setattr(ports, "found", lambda: macs)
     monkeypatch.setattr(search, "members", lambda *rest, **more: asked)
-    monkeypatch.setattr("host_tools.ops.quorum.ASK_S", 0.1)  # nobody runs
+    monkeypatch.setattr("host_tools.ops.membership.quorum.ASK_S", 0.1)  # nobody runs
     monkeypatch.setattr(flashing.Loader, "__enter__", no_esptool)
 
     assert wrong(["firmware", "up", "deploy", "flash"]) == []

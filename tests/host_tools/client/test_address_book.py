@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.client import address_book
+from host_tools.client.finding import address_book
 
 ONE, OTHER = "192.168.7.21", "192.168.7.122"
 

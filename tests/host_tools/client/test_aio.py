@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from host_tools.aio import AsyncClient, ClusterError, NotCommitted, Unknown
-from host_tools.client import limiter
+from host_tools.client.transport import limiter
 from host_tools.raftlib import messages, requests, sessions
-from tests.support.fake import (
+from tests.support.clients.fake import (
     Behaviour,
     FakeCluster,
     Reply,

@@ -7,14 +7,14 @@ from itertools import count
 import pytest
 
 from host_tools.client import Client, operations
-from host_tools.client.protocol import Exchange
+from host_tools.client.transport.protocol import Exchange
 from host_tools.config.cluster import LOOPBACK, Cluster, Member
 from host_tools.raftlib import access, messages, records, requests
-from tests.support import sealing
-from tests.support.client_time import client_time  # noqa: F401
-from tests.support.clusters import write
-from tests.support.fake import fake_cluster, leads
-from tests.support.keys import SECRET
+from tests.support.clients.client_time import client_time  # noqa: F401
+from tests.support.clients.fake import fake_cluster, leads
+from tests.support.portable import sealing
+from tests.support.portable.keys import SECRET
+from tests.support.processes.clusters import write
 
 BATCH = bytes((messages.ANY, records.NO_NAME, records.BATCH))
 

@@ -13,9 +13,9 @@ import pytest
 from host_tools.client import Client, NotCommitted, Unknown
 from host_tools.config.cluster import AUTO, LOOPBACK
 from host_tools.raftlib import messages, requests, sessions
-from tests.support.awaited import either  # noqa: F401
-from tests.support.client_time import client_time  # noqa: F401
-from tests.support.fake import (
+from tests.support.clients.awaited import either  # noqa: F401
+from tests.support.clients.client_time import client_time  # noqa: F401
+from tests.support.clients.fake import (
     LOOK_UP,
     Behaviour,
     FakeCluster,
@@ -431,7 +431,7 @@ def test_a_command_is_repeated_only_if_its_ended_session_was_idle_for_longer(
     file: Path, monkeypatch: pytest.MonkeyPatch, idle_s: int, slept_s: int
 ) -> None:
     slept = iter([0, slept_s, slept_s])
-    monkeypatch.setattr("host_tools.client.session._slept_s", lambda: next(slept))
+    monkeypatch.setattr("host_tools.client.transport.session._slept_s", lambda: next(slept))
     ended: list[Reply | bytes] = [Reply(messages.OK, 1, EXPIRED + bytes((idle_s,)))]
     with asking(file, LONG_S, in_turn([], ended)) as (client, _):
         if (idle_s, slept_s) == (10, 0):

@@ -7,12 +7,18 @@ from pathlib import Path
 import ifaddr
 import pytest
 
-from host_tools.client.discovery import FIRST_PAUSE_S, LAST_PAUSE_S, Finder, Reply, own_networks
-from host_tools.client.hints import Hints
+from host_tools.client.finding.discovery import (
+    FIRST_PAUSE_S,
+    LAST_PAUSE_S,
+    Finder,
+    Reply,
+    own_networks,
+)
+from host_tools.client.finding.hints import Hints
 from host_tools.config.cluster import BROADCAST, LOOPBACK, Cluster
 from host_tools.raftlib import access, messages
 from host_tools.virtual.loopback import ADDRESSES
-from tests.support import sealing
+from tests.support.portable import sealing
 
 NAME = "demo"
 PORT = 7200

@@ -11,18 +11,20 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.client import Client, NotCommitted, address_book, hints
-from host_tools.client.discovery import LAST_PAUSE_S, Finder
-from host_tools.client.hints import Hints
-from host_tools.client.pending import Request as Question
-from host_tools.client.protocol import Exchange
+from host_tools.client import Client, NotCommitted
+from host_tools.client.finding import address_book, hints
+from host_tools.client.finding.discovery import LAST_PAUSE_S, Finder
+from host_tools.client.finding.hints import Hints
+from host_tools.client.transport.pending import Request as Question
+from host_tools.client.transport.protocol import Exchange
 from host_tools.config import cluster
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.raftlib import messages
-from tests.support import firewall, sealing
-from tests.support.awaited import either  # noqa: F401
-from tests.support.clusters import write
-from tests.support.fake import Behaviour, Reply, fake_cluster, follows, leads
+from tests.support.clients import firewall
+from tests.support.clients.awaited import either  # noqa: F401
+from tests.support.clients.fake import Behaviour, Reply, fake_cluster, follows, leads
+from tests.support.portable import sealing
+from tests.support.processes.clusters import write
 from tests.support.waiting import until
 
 SHORT_S = 0.5  # for what isn't to succeed
@@ -122,7 +124,7 @@ def test_a_board_is_found_by_its_name_while_other_names_hang(
     server = NameServer()
     monkeypatch.setattr(socket, "getaddrinfo", server.look_up)
     # The file keeps to this machine, so the boards and their network are put in here.
-    monkeypatch.setattr("host_tools.client.protocol.Hints", lambda _: Hints(boards(file)))
+    monkeypatch.setattr("host_tools.client.transport.protocol.Hints", lambda _: Hints(boards(file)))
     try:
         with nodes(file, follows(2), leads(2)):
             firewall.use_broadcasts(file)

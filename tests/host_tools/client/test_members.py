@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import Client, NotCommitted, Refused, Unknown
-from host_tools.client.membership import Known
+from host_tools.client.reports.membership import Known
 from host_tools.config.cluster import LOOPBACK, Member
 from host_tools.config.edit import remove_node
 from host_tools.raftlib import messages
-from tests.support.awaited import either  # noqa: F401
-from tests.support.client_time import client_time  # noqa: F401
-from tests.support.fake import (
+from tests.support.clients.awaited import either  # noqa: F401
+from tests.support.clients.client_time import client_time  # noqa: F401
+from tests.support.clients.fake import (
     Behaviour,
     FakeCluster,
     Reply,

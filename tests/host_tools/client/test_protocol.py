@@ -5,14 +5,14 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.client.backoff import MAX_RESEND_S, MAX_WAIT_S, RESEND_S, RoundTrips
-from host_tools.client.pending import Request
-from host_tools.client.protocol import SILENT_S, Exchange
+from host_tools.client.transport.backoff import MAX_RESEND_S, MAX_WAIT_S, RESEND_S, RoundTrips
+from host_tools.client.transport.pending import Request
+from host_tools.client.transport.protocol import SILENT_S, Exchange
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.raftlib import access, messages, requests
-from tests.support import sealing
-from tests.support.clusters import write
-from tests.support.keys import SECRET
+from tests.support.portable import sealing
+from tests.support.portable.keys import SECRET
+from tests.support.processes.clusters import write
 
 ADDRESS = LOOPBACK, 9
 MANY = 64

@@ -2,8 +2,8 @@
 
 import pytest
 
-from host_tools.client.status import Status
-from host_tools.client.wear import ENDURANCE, LEAST_UPTIME_MS, wear
+from host_tools.client.reports.status import Status
+from host_tools.client.reports.wear import ENDURANCE, LEAST_UPTIME_MS, wear
 from host_tools.text import size
 from host_tools.ui import tables
 

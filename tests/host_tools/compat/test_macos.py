@@ -8,9 +8,10 @@ import sys
 import pytest
 
 from host_tools import compat, raftlib
-from host_tools.client import Client, NotCommitted, discovery
+from host_tools.client import Client, NotCommitted
+from host_tools.client.finding import discovery
 from host_tools.virtual import system
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 
 def test_a_sync_reaches_the_drive(tmp_path, monkeypatch):

@@ -20,7 +20,7 @@ from host_tools.config.cluster import (
     parse,
 )
 from host_tools.config.edit import add_node, remove_node, set_founders
-from tests.support.clusters import KEYS
+from tests.support.processes.clusters import KEYS
 
 GOOD = """
 [cluster]

@@ -9,7 +9,7 @@ import pytest
 from host_tools.config import export_file
 from host_tools.config.export_file import Contents, Entry, ExportFileError, dumps, loads
 from raft.app.data.shared import decoded
-from tests.support.backups import AWKWARD, values_in
+from tests.support.clients.backups import AWKWARD, values_in
 
 # As format 1 is written. Files like this one must always import.
 FORMAT_1 = """\

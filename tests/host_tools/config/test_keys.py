@@ -10,10 +10,10 @@ from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.config import cluster, keys, secrets_file
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets, SecretsError, Wifi
-from host_tools.ops import key_rotation
+from host_tools.ops.membership import key_rotation
 from host_tools.raftlib import access, messages, seal
-from tests.support.clusters import KEYS, write
-from tests.support.fake import Behaviour, Reply, Request, fake_cluster, silent
+from tests.support.clients.fake import Behaviour, Reply, Request, fake_cluster, silent
+from tests.support.processes.clusters import KEYS, write
 
 OTHER = "ab" * 32
 

@@ -11,7 +11,7 @@ from host_tools.config import cluster, edit, new_clock
 from host_tools.config.model import SNTP_PORT, TIME_SERVER, Clock
 from host_tools.testing import Project
 from tests.boards import one_board
-from tests.support import projects
+from tests.support.project import projects
 
 PUBLIC = TIME_SERVER, SNTP_PORT
 KEYS = ["00" * 32]

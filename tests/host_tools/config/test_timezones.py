@@ -12,7 +12,7 @@ from host_tools.config import app_settings, cluster, keys, timezones, zone_data
 from host_tools.config.cluster import ClusterFileError
 from raft import config
 from raft.app.daytime import spelling, timetable
-from tests.support.clusters import KEYS, give_key
+from tests.support.processes.clusters import KEYS, give_key
 
 ZONES = [
     "Europe/Berlin", "America/New_York", "Australia/Sydney", "Asia/Kolkata", "Australia/Lord_Howe",

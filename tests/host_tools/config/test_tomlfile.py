@@ -16,7 +16,7 @@ from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.config.tomlfile import FileError
 from host_tools.toolchain.apps.app import compile_app
 from host_tools.toolchain.errors import BuildError
-from tests.support.clusters import KEYS
+from tests.support.processes.clusters import KEYS
 
 BOARD, TABLE = boards.BOARD_FILE, boards.PARTITIONS_FILE
 NAME = "K\u00fcche"

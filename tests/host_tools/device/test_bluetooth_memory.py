@@ -2,8 +2,8 @@
 
 import pytest
 
-from host_tools.device import firmware_image
-from host_tools.device.bluetooth_memory import TABLES, is_released, release
+from host_tools.device.images import firmware_image
+from host_tools.device.images.bluetooth_memory import TABLES, is_released, release
 from tests.boards import images
 from tests.boards.images import BLUETOOTH_TABLES, image
 

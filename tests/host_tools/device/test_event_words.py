@@ -6,8 +6,8 @@ import re
 import pytest
 
 from host_tools import manual
-from host_tools.device.event_words import NEWS, TROUBLES, sentence
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.event_words import NEWS, TROUBLES, sentence
+from host_tools.device.messages.log_parser import parse
 from host_tools.folders import FIRMWARE
 
 

@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 
 from host_tools.config.boards import FIRMWARE_OFFSETS
-from host_tools.device import flashing, partition_table
+from host_tools.device import flashing
 from host_tools.device.flashing import FlashError
+from host_tools.device.images import partition_table
 from tests.boards.images import firmware, image
 
 FLASH_BYTES = 4 << 20

@@ -7,11 +7,11 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.cli.commands import status as command
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.config.cluster import on_desk
-from host_tools.ops import survey
+from host_tools.ops.diagnosis import survey
 from raft.node.report.status import status
-from tests.support.largest import largest
+from tests.support.portable.largest import largest
 
 
 def test_status_has_the_radios_heap_and_explains_a_self_restart(tmp_path, monkeypatch):

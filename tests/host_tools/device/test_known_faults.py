@@ -7,11 +7,11 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.config.secrets_file import Wifi
-from host_tools.device import known_faults
+from host_tools.device.images import known_faults
 from host_tools.ops.deploy import procedure
 from host_tools.ops.deploy.job import Job
 from tests.host_tools.ops.probed import described, healthy, write_cluster
-from tests.support.clusters import give_key
+from tests.support.processes.clusters import give_key
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ import pytest
 
 from host_tools.config import boards
 from host_tools.config.partitions import FIRST_PARTITION, Partition
-from host_tools.device import partition_table
-from host_tools.device.partition_table import TABLE_BYTES, decode, encode
+from host_tools.device.images import partition_table
+from host_tools.device.images.partition_table import TABLE_BYTES, decode, encode
 
 # gen_esp32part_tests.py of ESP-IDF: what is in the table, and the MD5 that it ends with
 KNOWN = [

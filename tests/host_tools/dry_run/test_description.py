@@ -7,12 +7,12 @@ import pytest
 
 from host_tools import dry_run
 from host_tools.config import cluster
-from host_tools.ops import board_plan
 from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.judging.job_check import JobTracker
-from tests.support import projects
-from tests.support.backups import raftctl
-from tests.support.dry_runs import CLOCK, daily
+from host_tools.ops.memory import board_plan
+from tests.support.clients.backups import raftctl
+from tests.support.project import projects
+from tests.support.project.dry_runs import CLOCK, daily
 
 pytestmark = pytest.mark.usefixtures("unlinked")
 

@@ -13,7 +13,7 @@ from host_tools.ops.deploy.checks import apps
 from tests.boards import deployed
 from tests.boards.apps import running
 from tests.boards.apps.corpus import API, LANGUAGE, SETTINGS
-from tests.support.dry_runs import outcomes
+from tests.support.project.dry_runs import outcomes
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,7 @@ import pytest
 
 from host_tools.folders import FIRMWARE
 from host_tools.toolchain.apps.libraries import BUILT_IN
-from tests.support.dry_runs import FIRST_LINE, daily, outcomes
+from tests.support.project.dry_runs import FIRST_LINE, daily, outcomes
 
 pytestmark = pytest.mark.slow
 

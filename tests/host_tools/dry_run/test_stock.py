@@ -4,7 +4,7 @@ import pytest
 
 from host_tools.dry_run import stock
 from tests.host_tools.dry_run import records
-from tests.support import needs
+from tests.support.runner import needs
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from tests.boards.apps.broker import HOST, Broker
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
 from tests.host_tools.home_assistant.instance import PATIENCE_S, HomeAssistant
-from tests.support.node_process import Process
+from tests.support.processes.node_process import Process
 
 
 class Home:

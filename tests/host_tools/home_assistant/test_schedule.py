@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 from tests.host_tools.bridge.garden import APP, BUTTON, CLOCK, START
 from tests.host_tools.home_assistant.home import running
-from tests.support.projects import HEAD
+from tests.support.project.projects import HEAD
 
 PROBLEM = "binary_sensor.garden_problem"
 JOB = "sensor.garden_job_pump_1_"

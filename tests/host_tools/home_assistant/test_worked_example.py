@@ -2,7 +2,7 @@
 
 from tests.boards.board import PSRAM_HEAP
 from tests.host_tools.home_assistant.home import running
-from tests.support import worked_example
+from tests.support.project import worked_example
 
 INTERVAL = "number.greenhouse_settings_every_min"
 OTHER_TYPES = """

@@ -15,15 +15,16 @@ from contextlib import ExitStack, contextmanager
 
 from host_tools.config.boards import load as load_kind
 from host_tools.config.free_ports import free_port
-from host_tools.device.event_words import TROUBLES
+from host_tools.device.messages.event_words import TROUBLES
 from host_tools.virtual.loopback import ADDRESSES
 from tests.boards import images
 from tests.boards.board import PROMPT, PSRAM_HEAP
 from tests.boards.several_boards import Desk
 from tests.boards.wired import AUTO_RESET, WiredBoard, virtual_usb
 from tests.host_tools.installation.ways import run
-from tests.support import raw_http, waiting
-from tests.support.clusters import free_cluster
+from tests.support import waiting
+from tests.support.clients import raw_http
+from tests.support.processes.clusters import free_cluster
 
 PATIENCE_S = 180
 WROVER = "Generic ESP32 module with SPIRAM with ESP32"

@@ -16,9 +16,9 @@ from host_tools.folders import FIRMWARE
 from host_tools.local.supervisor import Processes
 from tests.boards.board import several
 from tests.boards.tools import mpremote
-from tests.support.clusters import free_cluster
-from tests.support.founded import until_founded
 from tests.support.packages import served
+from tests.support.processes.clusters import free_cluster
+from tests.support.processes.founded import until_founded
 
 pytestmark = pytest.mark.slow
 

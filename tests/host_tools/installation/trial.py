@@ -14,8 +14,8 @@ from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk, Monitor
 from tests.host_tools.installation.manual_path import block
 from tests.host_tools.installation.ways import run
-from tests.support.node_process import Process
-from tests.support.projects import NAIVE_PUMP
+from tests.support.processes.node_process import Process
+from tests.support.project.projects import NAIVE_PUMP
 from tests.support.waiting import until
 
 PATIENCE_S = 60.0

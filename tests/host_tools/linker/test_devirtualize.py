@@ -3,7 +3,7 @@
 import pytest
 
 from tests.host_tools.linker import random_objects, running
-from tests.support import sample
+from tests.support.runner import sample
 
 
 def test_methods_that_are_called_from_one_place_each_are_put_there(same) -> None:

@@ -5,7 +5,7 @@ import ast
 import pytest
 
 from tests.host_tools.linker import random_programs, running
-from tests.support import sample
+from tests.support.runner import sample
 
 
 def functions(source: str) -> int:

@@ -22,8 +22,8 @@ from host_tools.local.replay import Replay
 from host_tools.raftlib import FIRMWARE
 from host_tools.ui.screens import Lines
 from host_tools.virtual.habits import HABITS
-from tests.support.clusters import INTERPRETERS, tells, write
-from tests.support.terminals import on_terminal
+from tests.support.processes.clusters import INTERPRETERS, tells, write
+from tests.support.processes.terminals import on_terminal
 
 PATIENCE_S = 120
 COMMAND = [sys.executable, "-c", "from host_tools import cli; cli.main()", "demo"]

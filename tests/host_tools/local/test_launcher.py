@@ -15,11 +15,11 @@ import pytest
 from host_tools import micropython
 from host_tools.client import Client
 from host_tools.config.cluster import Cluster, Member, flash_kb_needed, on_free_ports
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.log_parser import parse
 from host_tools.local import launcher
 from host_tools.raftlib import FIRMWARE
-from tests.support.clusters import ALL_INTERPRETERS, KEYS, write
-from tests.support.node_process import PATIENCE_S, PROJECT, Process, each_interpreter
+from tests.support.processes.clusters import ALL_INTERPRETERS, KEYS, write
+from tests.support.processes.node_process import PATIENCE_S, PROJECT, Process, each_interpreter
 
 pytestmark = pytest.mark.slow
 
@@ -301,7 +301,8 @@ def test_a_reset_starts_main_anew_in_the_same_process(
     start: Start, cluster: Cluster, tmp_path: Path, interpreter: str
 ) -> None:
     # given a project whose main.py binds a port, resets and leaves it to the reset to close it
-    shutil.copytree(PROJECT / "host_tools" / "virtual", tmp_path / "host_tools" / "virtual")
+    for name in "host_tools/virtual", "host_tools/local":
+        shutil.copytree(PROJECT / name, tmp_path / name)
     (tmp_path / "host_tools" / "__init__.py").touch()
     for package in "raft", "board":
         shutil.copytree(FIRMWARE / package, tmp_path / "firmware" / package)
@@ -310,7 +311,7 @@ def test_a_reset_starts_main_anew_in_the_same_process(
     (tmp_path / "starts").touch()
     command = launcher.interpreter_command(interpreter)
     lock = os.open(tmp_path, os.O_RDONLY)
-    run = str(tmp_path / "host_tools" / "virtual" / "run.py")
+    run = str(tmp_path / "host_tools" / "local" / "runtime" / "run.py")
 
     # when
     done = subprocess.run(
@@ -322,7 +323,7 @@ def test_a_reset_starts_main_anew_in_the_same_process(
     # then
     assert done.returncode == 0, done.stdout + done.stderr
     lines = done.stdout.splitlines()
-    stand_in = str(tmp_path / "host_tools" / "virtual" / "stubs" / "machine.py")
+    stand_in = str(tmp_path / "host_tools" / "local" / "runtime" / "stubs" / "machine.py")
     assert lines[:-1] == [f"machine {stand_in}"] * (RESETS + 1)
     assert str(lock) in lines[-1].split()
 

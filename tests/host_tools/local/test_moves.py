@@ -12,9 +12,9 @@ import pytest
 from host_tools.client import Client
 from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.local import launcher
-from tests.support import faulty_process
-from tests.support.clusters import KEYS, free_cluster, write
-from tests.support.node_process import PATIENCE_S, Process, each_interpreter
+from tests.support.processes import faulty_process
+from tests.support.processes.clusters import KEYS, free_cluster, write
+from tests.support.processes.node_process import PATIENCE_S, Process, each_interpreter
 
 pytestmark = pytest.mark.slow
 

@@ -3,10 +3,10 @@
 from queue import Queue
 
 from host_tools.config import cluster
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.log_parser import parse
 from host_tools.local.supervisor import Processes
-from tests.support import projects
-from tests.support.node_process import PATIENCE_S
+from tests.support.processes.node_process import PATIENCE_S
+from tests.support.project import projects
 
 
 def test_an_unfinished_line_is_passed_on_apart_from_the_event_behind_it(tmp_path):

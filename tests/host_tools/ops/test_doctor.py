@@ -12,16 +12,17 @@ from click.testing import CliRunner, Result
 from host_tools.cli import main
 from host_tools.cli.commands import doctor as command
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
-from host_tools.client.status import Status, parsed
+from host_tools.client.reports.status import Status, parsed
 from host_tools.config.cluster import Cluster, on_desk
 from host_tools.config.secrets_file import Wifi
-from host_tools.device import app_failures, detect, ports
-from host_tools.device.crash_record import NO_ENDS, Ends
+from host_tools.device import detect, ports
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, Asked, Silent
+from host_tools.device.messages import app_failures
+from host_tools.device.messages.crash_record import NO_ENDS, Ends
 from host_tools.device.probe import Clock, Link, Probed
 from host_tools.ops.deploy import plan
+from host_tools.ops.diagnosis.survey import Survey
 from host_tools.ops.doctor import ERROR, WARNING, Finding, Pair, findings, pairs, timing
-from host_tools.ops.survey import Survey
 from tests.host_tools.ops.probed import (
     MARK,
     NODES,
@@ -33,8 +34,8 @@ from tests.host_tools.ops.probed import (
     write_cluster,
 )
 from tests.host_tools.ops.test_verdict import statuses
-from tests.support.clusters import give_key
-from tests.support.projects import CLIENT
+from tests.support.processes.clusters import give_key
+from tests.support.project.projects import CLIENT
 
 ALL_LOST = {"sent": 20, "lost": 20}
 

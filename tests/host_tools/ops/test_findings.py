@@ -2,8 +2,8 @@
 
 import pytest
 
-from host_tools.client.status import Status
-from host_tools.ops.findings import last_failure
+from host_tools.client.reports.status import Status
+from host_tools.ops.diagnosis.findings import last_failure
 
 
 @pytest.mark.parametrize("error", ["RuntimeError('no water',)", "RuntimeError('no water"])

@@ -1,7 +1,7 @@
 """What the status advises for a job that nobody runs."""
 
 from host_tools.client.run_request import NO_PINS
-from host_tools.ops import jobs
+from host_tools.ops.diagnosis import jobs
 
 
 def test_a_job_that_has_only_a_computer_left_needs_a_board():

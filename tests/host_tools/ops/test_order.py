@@ -4,7 +4,7 @@ import pytest
 
 from host_tools.ops.deploy import order
 from host_tools.ops.deploy.job import NotUp
-from host_tools.ops.quorum import Voters
+from host_tools.ops.membership.quorum import Voters
 
 
 class Waiting(order.Majority):

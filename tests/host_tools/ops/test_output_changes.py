@@ -5,19 +5,20 @@ from dataclasses import replace
 import pytest
 
 from host_tools.client import Client
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets, Wifi
-from host_tools.ops import ota, quorum
+from host_tools.ops import ota
 from host_tools.ops.deploy.checks import output_survey
 from host_tools.ops.deploy.checks.output_changes import Board, dangers, warnings
 from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.ops.deploy.route import Options
+from host_tools.ops.membership import quorum
 from host_tools.toolchain import symbols
 from host_tools.toolchain.analysis.description import Output
-from tests.support.clusters import KEYS
-from tests.support.fake import fake_cluster, leads
+from tests.support.clients.fake import fake_cluster, leads
+from tests.support.processes.clusters import KEYS
 
 PUMP, RENAMED, FAN = (26, "pump", 0), (26, "pump-lock", 0), (27, "fan", 0)
 

@@ -6,13 +6,15 @@ import pytest
 
 from host_tools.config import cluster
 from host_tools.config.target import Target
-from host_tools.ops import board_plan, health, internal_keys, memory_advice, survey
+from host_tools.ops.backup import internal_keys
 from host_tools.ops.deploy.outcome import Heap
+from host_tools.ops.diagnosis import health, survey
+from host_tools.ops.memory import board_plan, memory_advice
 from host_tools.raftlib import kv
 from host_tools.testing import Project
 from host_tools.toolchain.memory.plan import HEAP, Plan
-from tests.support import projects
-from tests.support.dry_runs import CLOCK
+from tests.support.project import projects
+from tests.support.project.dry_runs import CLOCK
 
 GARDEN = """
 soil = node.reading("soil", unit="%", min=0, max=100, max_age_s=60, measure=lambda: 30.5)

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from host_tools import page as html
-from host_tools.client import address_book
+from host_tools.client.finding import address_book
 from host_tools.config import boards, cluster, secrets_file
 from host_tools.config.target import PAGE_KEY
 from host_tools.config.tomlfile import FileError
@@ -16,7 +16,7 @@ from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import page_server
 from host_tools.toolchain.memory import costs
 from tests.boards import deployed
-from tests.support.projects import CLIENT
+from tests.support.project.projects import CLIENT
 
 APP = '\n[app]\nname = "lock"\n'
 PASSWORD = '\n[page]\npassword = "rain or shine"\n'

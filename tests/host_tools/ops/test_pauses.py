@@ -5,7 +5,7 @@ import json
 import pytest
 
 from host_tools.config.export_file import Entry
-from host_tools.ops.internal_keys import for_backup
+from host_tools.ops.backup.internal_keys import for_backup
 from host_tools.raftlib import hold_format, ledger, padded
 
 OTHERS = len(hold_format.NO_HOLDS[hold_format.APP_S + 1 :])  # the fields after the pauses

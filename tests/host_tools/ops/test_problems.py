@@ -13,15 +13,15 @@ from host_tools.bridge.health import Health
 from host_tools.bridge.topics import Topics
 from host_tools.cli.commands import doctor
 from host_tools.client import NotCommitted, operations
-from host_tools.client.status import Status, parsed
+from host_tools.client.reports.status import Status, parsed
 from host_tools.folders import MANUAL_FOLDER
-from host_tools.ops import problems
-from host_tools.ops.script_advice import adapted
+from host_tools.ops.diagnosis import problems
+from host_tools.ops.diagnosis.script_advice import adapted
 from host_tools.raftlib import limits, messages
 from host_tools.ui.web.owner import Owner
 from tests.host_tools.cli.running import answers_status, run
 from tests.host_tools.ops.test_verdict import HOLDS, members, record
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 PAGE = MANUAL_FOLDER / "raftctl.md"
 HEAD = "| Subject | Type | Sentence |\n|---|---|---|\n"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.ops.deploy.judging import regressions, sensors
 from host_tools.toolchain.analysis.estimate import describe
 

@@ -7,7 +7,7 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from host_tools.client.status import Status, parsed
+from host_tools.client.reports.status import Status, parsed
 from host_tools.config.cluster import on_desk
 from host_tools.ops import remote_logs
 from host_tools.ops.deploy.judging import observed

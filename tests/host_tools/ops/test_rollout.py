@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
-from host_tools.client.membership import Known, Membership
-from host_tools.client.status import parsed
+from host_tools.client.reports.membership import Known, Membership
+from host_tools.client.reports.status import parsed
 from host_tools.config.cluster import Cluster, Member, load
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.config.target import Target
 from host_tools.device.detect import AT_REPL, Asked
 from host_tools.device.flashing import Report
-from host_tools.ops import capacity, ota, quorum
+from host_tools.ops import ota
 from host_tools.ops.deploy import finding, order, plan, runs
 from host_tools.ops.deploy.cable import cable
 from host_tools.ops.deploy.checks import old_boards
@@ -24,13 +24,15 @@ from host_tools.ops.deploy.judging import judge
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.ops.deploy.route import Options
+from host_tools.ops.membership import quorum
+from host_tools.ops.memory import capacity
 from host_tools.raftlib import messages
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.memory.plan import Plan
 from host_tools.toolchain.symbols import Symbols
 from tests.host_tools.cli.running import run
-from tests.support.clusters import KEYS, write
-from tests.support.fake import Reply, Request, fake_cluster, members_answer, silent
+from tests.support.clients.fake import Reply, Request, fake_cluster, members_answer, silent
+from tests.support.processes.clusters import KEYS, write
 from tests.support.waiting import PATIENCE_S
 
 FOLLOWER = {"role": "follower", "term": 1, "leader": 1, "last": 9, "uptime_ms": 1}

@@ -9,13 +9,13 @@ from click.testing import CliRunner
 
 from host_tools.cli.commands import salvage as salvage_command
 from host_tools.config import export_file
-from host_tools.ops.salvage.records import SECTOR_BYTES, NoLog
-from host_tools.ops.salvage.replay import salvage
+from host_tools.ops.backup.salvage.records import SECTOR_BYTES, NoLog
+from host_tools.ops.backup.salvage.replay import salvage
 from host_tools.raftlib import NoteFile, Store, kv, log_files, messages, requests, sessions
 from raft.storage.damage import record_damage
 from raft.storage.recovery import check_note
-from tests.support.flash import RamFlash
-from tests.support.solo import Solo, found
+from tests.support.portable.flash import RamFlash
+from tests.support.portable.solo import Solo, found
 
 SECTORS = 40
 MIMIC = b"\x08\0\0\4fakeno"  # a chunk of a snapshot

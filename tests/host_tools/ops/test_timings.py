@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from host_tools.ops import timings
+from host_tools.ops.backup import timings
 from host_tools.raftlib import ledger
 
 KEY, UTC = b"_jobs/a", 1_800_000_000

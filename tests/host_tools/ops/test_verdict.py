@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from host_tools.client import schedules
-from host_tools.ops import verdict
+from host_tools.client.reports import schedules
+from host_tools.ops.diagnosis import verdict
 from host_tools.raftlib import limits
 from raft.app.schedules import ledger
 from tests.host_tools.cli.running import LONG, answers_status, run
-from tests.support.fake import fake_cluster
+from tests.support.clients.fake import fake_cluster
 
 HOLDS, WAITS = ["running", 0, "", 5, 0], ["waiting", 0, "", None, 0]
 

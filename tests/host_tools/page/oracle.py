@@ -6,7 +6,8 @@ import time
 from collections import defaultdict
 from contextlib import suppress
 
-from host_tools.client import Client, ClusterError, schedules
+from host_tools.client import Client, ClusterError
+from host_tools.client.reports import schedules
 from tests.host_tools.page.sites import BOARDS
 
 POLL_S = 5  # the page's 3 s, and the time that it allows for a reply (FRESH_MS of reports.js)

@@ -12,7 +12,7 @@ from tests.boards.page import PASSWORD, serving
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.owner import PHONE, Owner
 from tests.host_tools.web.viewed import PATIENCE_S, speaking, viewed
-from tests.support import projects
+from tests.support.project import projects
 
 PIN, BOARDS = 26, (1, 2, 3)
 STARTER = (FIRMWARE.parent / "host_tools" / "starter" / "pump.py.txt").read_text("utf-8")

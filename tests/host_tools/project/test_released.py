@@ -25,7 +25,7 @@ from host_tools.ops.deploy.job import Job
 from host_tools.toolchain.apps.usage import Usage
 from host_tools.toolchain.firmware import features
 from raft.node.report import status
-from tests.support.largest import largest
+from tests.support.portable.largest import largest
 from tests.support.release import RELEASE_COMMIT, checked_out
 
 COMMANDS = {
@@ -187,7 +187,7 @@ def test_what_programs_import_from_the_library_is_there(module):
 
 
 def test_the_released_events_are_still_printed():
-    files = *FIRMWARE.glob("*/**/*.py"), PACKAGE / "virtual" / "time_source.py"
+    files = *FIRMWARE.glob("*/**/*.py"), PACKAGE / "local" / "runtime" / "time_source.py"
     sources = "".join(file.read_text(encoding="utf-8") for file in files)
 
     assert [name for name in EVENTS.split() if f'"{name}"' not in sources] == []

@@ -4,7 +4,7 @@ from binascii import crc32
 
 from host_tools.scenarios import PlainRaft, Scenario, Violation, scenes
 from raft.consensus.rpc import COMMAND
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 LINKED = False  # The linker folds the core's methods, so no subclass can replace one.

@@ -13,7 +13,7 @@ from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from host_tools.scenarios import Scenario, recording, scenes
 from host_tools.ui.web.feed import Feed, narrated
 from host_tools.ui.web.scenario_report import as_text
-from tests.support.needs import need_micropython
+from tests.support.runner.needs import need_micropython
 
 FAILING = """
 from host_tools.scenarios import Scenario

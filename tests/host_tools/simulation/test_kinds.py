@@ -8,7 +8,7 @@ from host_tools.cli.commands import init
 from host_tools.config import boards, cluster
 from host_tools.ops import board_setup
 from host_tools.testing import Project
-from tests.support import projects
+from tests.support.project import projects
 
 
 def cluster_of(folder, kind, count):

@@ -4,10 +4,10 @@ import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
-from host_tools.device.event_words import TROUBLES
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.event_words import TROUBLES
+from host_tools.device.messages.log_parser import parse
 from host_tools.testing import Project
-from tests.support import projects
+from tests.support.project import projects
 
 JOB = """
 @node.exclusive("pump")

@@ -4,8 +4,8 @@ from pathlib import Path
 
 from host_tools.config import cluster
 from host_tools.testing import Project
-from tests.support import worked_example
-from tests.support.worked_example import SHIPPED
+from tests.support.project import worked_example
+from tests.support.project.worked_example import SHIPPED
 
 
 def test_the_steps_of_the_page_give_the_shipped_cluster(tmp_path: Path) -> None:

@@ -7,11 +7,11 @@ import pytest
 from host_tools import manual
 from host_tools.cli.commands import jobs as command
 from host_tools.client import NotCommitted, Refused
-from host_tools.ops import health, jobs, survey
+from host_tools.ops.diagnosis import health, jobs, survey
 from host_tools.testing import Project
-from host_tools.testing.schedule import Options, Run
+from host_tools.testing.simulate.schedule import Options, Run
 from raft.app.schedules.ledger import Record
-from tests.support import projects
+from tests.support.project import projects
 
 PUMP = """
 relay = node.output(26, "pump", %s)

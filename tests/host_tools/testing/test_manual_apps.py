@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.folders import MANUAL_FOLDER
-from tests.support import projects, worked_example
+from tests.support.project import projects, worked_example
 
 pytestmark = pytest.mark.slow
 

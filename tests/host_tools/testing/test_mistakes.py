@@ -7,11 +7,12 @@ from textwrap import dedent, indent
 import pytest
 
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
-from host_tools.testing import Project, jobs, report, seeds
-from host_tools.testing.schedule import Options, Run
-from host_tools.testing.summary import Summary
+from host_tools.testing import Project
+from host_tools.testing.simulate import jobs, report, seeds
+from host_tools.testing.simulate.schedule import Options, Run
+from host_tools.testing.simulate.summary import Summary
 from tests.boards.deployed import settings_of
-from tests.support import projects
+from tests.support.project import projects
 
 HELPERS = """
 import sys, dht, ds18x20, onewire

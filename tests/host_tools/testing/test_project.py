@@ -5,8 +5,8 @@ import pytest
 from host_tools.client import ClusterError
 from host_tools.config.cluster import ClusterFileError
 from host_tools.testing import Project
-from tests.support import projects, worked_example
-from tests.support.projects import CLIENT, printed
+from tests.support.project import projects, worked_example
+from tests.support.project.projects import CLIENT, printed
 
 PUMP = """
 relay = node.output(26, lock="pump")

@@ -5,11 +5,12 @@ from datetime import timedelta
 
 import pytest
 
-from host_tools.testing import Project, report
-from host_tools.testing.schedule import Options, Run
-from host_tools.testing.summary import Summary
+from host_tools.testing import Project
+from host_tools.testing.simulate import report
+from host_tools.testing.simulate.schedule import Options, Run
+from host_tools.testing.simulate.summary import Summary
 from tests.benchmarks import redundancy
-from tests.support import projects
+from tests.support.project import projects
 
 BERLIN = '\n[clock]\ntimezone = "Europe/Berlin"\n'
 SERVER = 'server = "time.example"\n'

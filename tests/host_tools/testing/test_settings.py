@@ -8,10 +8,10 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.client import NotCommitted, settings
-from host_tools.ops import verdict
+from host_tools.ops.diagnosis import verdict
 from host_tools.testing import Project
 from host_tools.toolchain.analysis import estimate
-from tests.support import projects
+from tests.support.project import projects
 
 PUMP = """
 enabled = node.setting("enabled", True)

@@ -13,8 +13,8 @@ from host_tools.cli.group import main
 from host_tools.config import cluster
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from tests.boards import deployed
-from tests.support import projects
-from tests.support.projects import NAIVE_PUMP
+from tests.support.project import projects
+from tests.support.project.projects import NAIVE_PUMP
 
 SHORT = "simulate", "--seeds", "1", "--minutes"
 

@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.testing import Project
-from tests.support import projects
+from tests.support.project import projects
 
 pytestmark = pytest.mark.slow
 

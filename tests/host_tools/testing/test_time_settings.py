@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.client import settings
 from host_tools.testing import Project
-from tests.support import projects
+from tests.support.project import projects
 
 APP = """
 @node.schedule("a", at=node.setting("at", "6:00", max=30), days=node.setting("days", "mon"))

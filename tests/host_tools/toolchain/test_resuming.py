@@ -7,10 +7,10 @@ import pytest
 
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from host_tools.testing import Project
-from host_tools.testing.schedule import Options, Run
+from host_tools.testing.simulate.schedule import Options, Run
 from host_tools.toolchain.analysis import measuring
 from host_tools.toolchain.analysis.estimate import describe
-from tests.support import dry_runs, projects
+from tests.support.project import dry_runs, projects
 
 HEAD = """
 a, b, c = [node.output(pin, "water") for pin in (25, 26, 27)]

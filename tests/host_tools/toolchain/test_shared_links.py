@@ -18,7 +18,7 @@ from host_tools.toolchain.firmware import (
     shared_links,
 )
 from host_tools.toolchain.firmware.features import Features
-from tests.support import starter_edits
+from tests.support.project import starter_edits
 
 KIND = "esp32_generic"
 BOARD = frozenset({*boards.load(KIND).config(), "released"})

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from host_tools import micropython
-from host_tools.device.log_parser import Item, LogParser
+from host_tools.device.messages.log_parser import Item, LogParser
 from host_tools.device.probe import ENTER
 from host_tools.toolchain import building, linker, symbols
 from host_tools.toolchain.firmware.linked_firmware import MAIN, told_apart
@@ -16,7 +16,7 @@ from host_tools.toolchain.linker.origins import Origin
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Reader, Symbols
 from tests.boards.apps.running import BOARD
-from tests.support.pty_board import PtyBoard, text_of, watched
+from tests.support.processes.pty_board import PtyBoard, text_of, watched
 
 SYMBOLS = Symbols(
     {"raft.node": {"GIL": [Origin("raft/consensus/raft.py", "Raft._campaign")]}},

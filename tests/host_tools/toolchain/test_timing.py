@@ -10,8 +10,8 @@ from host_tools.toolchain import building
 from host_tools.toolchain.analysis import timing
 from host_tools.toolchain.apps.app import compile_app
 from host_tools.toolchain.firmware import features
-from tests.support.backups import raftctl
-from tests.support.clusters import give_key
+from tests.support.clients.backups import raftctl
+from tests.support.processes.clusters import give_key
 
 TOML = """
 [cluster]

@@ -24,15 +24,15 @@ from rich.console import Console
 from host_tools.cli import main
 from host_tools.config.cluster import on_free_ports
 from host_tools.device import ports
-from host_tools.device.log_parser import MAX_LINE, QUIET_S, Item, LogParser
+from host_tools.device.messages.log_parser import MAX_LINE, QUIET_S, Item, LogParser
 from host_tools.local.supervisor import Processes
 from host_tools.raftlib import FIRMWARE
 from host_tools.ui import tables
 from host_tools.ui.monitor import Filter, Glance, JsonLines, Lines, Logs, Terminal
-from tests.support.clusters import INTERPRETERS, write
-from tests.support.founded import until_founded
-from tests.support.pty_board import PATIENCE_S, PtyBoard, text_of, watched
-from tests.support.terminals import Shown, open_terminal
+from tests.support.processes.clusters import INTERPRETERS, write
+from tests.support.processes.founded import until_founded
+from tests.support.processes.pty_board import PATIENCE_S, PtyBoard, text_of, watched
+from tests.support.processes.terminals import Shown, open_terminal
 
 COMMAND = [sys.executable, "-m", "host_tools.cli", "monitor"]
 AT = 100_000.0  # in the second day of the epoch, in every time zone

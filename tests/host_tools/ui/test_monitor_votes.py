@@ -5,7 +5,7 @@ from io import StringIO
 import pytest
 from rich.console import Console
 
-from host_tools.device.log_parser import LogParser
+from host_tools.device.messages.log_parser import LogParser
 from host_tools.ui.monitor import Glance, Terminal
 
 ELECTION = (

@@ -9,10 +9,10 @@ from click.testing import CliRunner
 from rich.console import Console
 
 from host_tools.cli.commands.monitor import monitor as command
-from host_tools.device.log_parser import LogParser
-from host_tools.device.story import HOLD_S, Story
+from host_tools.device.messages.log_parser import LogParser
+from host_tools.device.messages.story import HOLD_S, Story
 from host_tools.ui.monitor import Glance, Logs, Terminal, Watcher
-from tests.support.pty_board import PtyBoard, Stream
+from tests.support.processes.pty_board import PtyBoard, Stream
 
 PRINTED = {
     1: ["follower last=9 term=5", "voted candidate=2 term=5", "follower last=9 leader=2 term=5"],

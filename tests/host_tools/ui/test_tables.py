@@ -2,9 +2,9 @@
 
 from rich.console import Console
 
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.ui import tables
-from tests.product.pump import CLIENT, cluster
+from tests.product.harness.pump import CLIENT, cluster
 
 
 def test_a_client_under_cpython_has_a_row_without_a_heap():

@@ -3,8 +3,8 @@
 import sys
 from contextlib import ExitStack
 
-from tests.support import projects
-from tests.support.node_process import Process
+from tests.support.processes.node_process import Process
+from tests.support.project import projects
 
 
 def local(stack, folder, id, interpreter, *options, **environment):

@@ -8,8 +8,8 @@ import pytest
 from host_tools.config import cluster
 from host_tools.local import launcher
 from tests.host_tools.virtual.local_node import lines_of
-from tests.support import projects
-from tests.support.clusters import INTERPRETERS
+from tests.support.processes.clusters import INTERPRETERS
+from tests.support.project import projects
 
 pytestmark = pytest.mark.slow
 

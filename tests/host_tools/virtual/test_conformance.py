@@ -9,8 +9,8 @@ from host_tools.device.repl import Repl
 from host_tools.testing import Project
 from tests.boards.board import several
 from tests.host_tools.virtual.local_node import local
-from tests.support import projects
-from tests.support.clusters import INTERPRETERS
+from tests.support.processes.clusters import INTERPRETERS
+from tests.support.project import projects
 
 FOLDER = Path(__file__).with_name("conformance")
 APP = (FOLDER / "app.py.txt").read_text("utf-8")

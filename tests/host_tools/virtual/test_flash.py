@@ -4,8 +4,8 @@ import os
 
 from host_tools.virtual.flash import BLOCK_BYTES, Flash
 from raft.interpreter import ticks_diff, ticks_ms
-from tests.support.asserts import raises
-from tests.support.board_folder import BoardFolder, new_path, write
+from tests.support.portable.asserts import raises
+from tests.support.portable.board_folder import BoardFolder, new_path, write
 
 PORTABLE = True
 

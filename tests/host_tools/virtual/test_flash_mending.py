@@ -12,7 +12,7 @@ from tests.firmware.storage.test_mending import (
     used_ring,
     wasted_ring,
 )
-from tests.support.dice import Dice
+from tests.support.portable.dice import Dice
 
 
 def image_of(ram):

@@ -3,8 +3,8 @@
 from host_tools.virtual import habits
 from host_tools.virtual.habits import BEFORE_WRAP_MS, TICKS_PERIOD, ticks_after, ticks_diff
 from host_tools.virtual.nvs_file import NvsFile
-from tests.support.asserts import raises
-from tests.support.board_folder import NOT_FOUND, BoardFolder, write
+from tests.support.portable.asserts import raises
+from tests.support.portable.board_folder import NOT_FOUND, BoardFolder, write
 
 PORTABLE = True
 LINKED = False  # habits change globals of raft.interpreter

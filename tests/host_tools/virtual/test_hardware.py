@@ -15,10 +15,10 @@ from host_tools.virtual.hardware.chip import Chip
 from host_tools.virtual.hardware.circuit import Circuit
 from host_tools.virtual.hardware.specs import Spec
 from tests.host_tools.virtual.local_node import local
-from tests.support import projects
-from tests.support.clusters import INTERPRETERS
-from tests.support.node_process import PROJECT
-from tests.support.projects import CLIENT, printed
+from tests.support.processes.clusters import INTERPRETERS
+from tests.support.processes.node_process import PROJECT
+from tests.support.project import projects
+from tests.support.project.projects import CLIENT, printed
 
 STUBS = PROJECT / ".venv" / "typings" / "1.29"
 SIMULATOR = "simulator"

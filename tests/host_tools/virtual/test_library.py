@@ -4,7 +4,7 @@ import pytest
 
 from host_tools.testing import Project
 from tests.host_tools.virtual.local_node import lines_of
-from tests.support import projects
+from tests.support.project import projects
 
 SERVER = """
 import _thread, json, network, os, socket, urequests

@@ -6,7 +6,7 @@ import sys
 
 from host_tools.virtual import lwip
 from host_tools.virtual.lwip import BEACON_MS, MAILBOX, MOST_BYTES, READ_MS, Socket
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 LINKED = False  # habits change globals of raft.interpreter

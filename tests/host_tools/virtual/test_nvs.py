@@ -2,8 +2,8 @@
 
 import os
 
-from tests.support.asserts import raises
-from tests.support.board_folder import NOT_FOUND, BoardFolder, read, write
+from tests.support.portable.asserts import raises
+from tests.support.portable.board_folder import NOT_FOUND, BoardFolder, read, write
 
 PORTABLE = True
 

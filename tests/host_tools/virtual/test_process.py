@@ -1,6 +1,7 @@
 """The files of a local node's chip."""
 
-from host_tools.virtual import config, process, system
+from host_tools.local.runtime import process
+from host_tools.virtual import config, system
 from host_tools.virtual.hardware.chip import WDT_RESET
 
 

@@ -11,7 +11,7 @@ import pytest
 from host_tools.local import launcher
 from host_tools.raftlib import FIRMWARE
 from host_tools.virtual.flash import BLOCK_BYTES, PAGE_BYTES
-from tests.support.clusters import INTERPRETERS
+from tests.support.processes.clusters import INTERPRETERS
 
 pytestmark = pytest.mark.slow
 

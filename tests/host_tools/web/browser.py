@@ -14,7 +14,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.remote.webelement import WebElement
 from selenium.webdriver.support.ui import WebDriverWait
 
-from tests.support.needs import lacking
+from tests.support.runner.needs import lacking
 
 PATIENCE_S = 60
 # Most of these keep it from asking the world for things.

@@ -2,7 +2,8 @@
 
 from contextlib import suppress
 
-from host_tools.client import Client, schedules
+from host_tools.client import Client
+from host_tools.client.reports import schedules
 
 CLOSED = ".card:has(.output.high[data-name='26'])"
 

@@ -15,7 +15,7 @@ from tests.boards.board import Board, several
 from tests.boards.several_boards import CHIP, Desk
 from tests.host_tools.web.browser import PATIENCE_S, Browser, opened
 from tests.host_tools.web.viewed import viewed
-from tests.support.clusters import free_cluster
+from tests.support.processes.clusters import free_cluster
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ from selenium.webdriver import Keys
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.greenhouse import CLOSED, move_the_relay
 from tests.host_tools.web.viewed import heard, refusal, speaking, viewed
-from tests.support import projects, worked_example
+from tests.support.project import projects, worked_example
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ from websockets.exceptions import InvalidStatus
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from tests.host_tools.web.viewed import heard, refusal, speaking, viewed
-from tests.support.clusters import INTERPRETERS, free_cluster
+from tests.support.processes.clusters import INTERPRETERS, free_cluster
 
 
 @pytest.mark.slow_variants

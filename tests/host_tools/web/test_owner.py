@@ -15,7 +15,7 @@ from host_tools.local.supervisor import Processes
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.owner import APP, MARKUP, PHONE, Owner
 from tests.host_tools.web.viewed import PATIENCE_S, viewed
-from tests.support import projects
+from tests.support.project import projects
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

@@ -8,7 +8,7 @@ import pytest
 
 from host_tools.folders import FIRMWARE
 from tests.host_tools.windows.wine import PYTHON_EXE, Program, run
-from tests.support.keys import SECRET
+from tests.support.portable.keys import SECRET
 
 pytestmark = pytest.mark.slow
 

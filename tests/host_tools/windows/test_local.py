@@ -30,7 +30,7 @@ from tests.host_tools.windows.wine import (
     until_ended,
     until_shown,
 )
-from tests.support.founded import until_founded
+from tests.support.processes.founded import until_founded
 
 pytestmark = pytest.mark.slow
 

@@ -23,7 +23,7 @@ from tests.host_tools.windows.downloads import (
     mark_made,
     wine_programs,
 )
-from tests.support.terminals import Shown, on_terminal
+from tests.support.processes.terminals import Shown, on_terminal
 
 T = TypeVar("T")
 

@@ -19,7 +19,7 @@ from tests.support.release import RELEASE_COMMIT, RELEASE_VERSION, checked_out
 CHECKOUT = "checkout"
 CACHE = PROJECT / ".tools" / "cache" / "comparison"
 # The release's measurements depend only on the scenario and on these files of tests/product/.
-INSTRUMENTS = "comparison/simulator.py", "comparison/scenario.py", "pump.py"
+INSTRUMENTS = "comparison/simulator.py", "comparison/scenario.py", "harness/pump.py"
 
 
 class Version(ExitStack):

@@ -7,19 +7,20 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
-from host_tools import virtual
-from host_tools.client import ClusterError, operations, schedules
+from host_tools.client import ClusterError, operations
+from host_tools.client.reports import schedules
 from host_tools.config.cluster import Member
 from host_tools.config.model import CLIENT_BOARD_PORT
-from host_tools.device.log_parser import parse
+from host_tools.device.messages.log_parser import parse
 from host_tools.folders import FIRMWARE
-from host_tools.ops import survey, verdict
+from host_tools.local import runtime
+from host_tools.ops.diagnosis import survey, verdict
 from host_tools.raftlib import requests
 from host_tools.simulation import Simulation, pins
 from tests.product.generated import apps, owner, verdicts
 from tests.product.generated.diary import Defect, Diary, Fault, Run, Verdict
-from tests.product.pump import Pump, cluster
-from tests.product.scenes import SNTP
+from tests.product.harness.pump import Pump, cluster
+from tests.product.harness.scenes import SNTP
 
 HOLDING_PINS = "reset", "stall", "update"
 VERDICT_S = 4  # between two
@@ -29,7 +30,7 @@ RECOVERY_S = 330  # for a run, a takeover, a pause after failures and an interva
 def _become_computer(importer):
     """Do before the app's first line what `raftctl node` does on a computer among boards."""
     names = {}
-    importer.run(Path(virtual.__file__).with_name("spectator.py"), "spectator", names)
+    importer.run(Path(runtime.__file__).with_name("spectator.py"), "spectator", names)
     node_class = importer.module("raft.program").Node
     node_class.deployed_on = names["Spectator"](node_class.deployed_on)
 
@@ -144,7 +145,7 @@ class Garden(Pump):
                 return client._command(command)
 
     def command(self, name, function, *arguments):
-        """function: of tests/product/orders.py."""
+        """function: of tests/product/harness/orders.py."""
         self.happened[function.__name__.replace("_", " ")] += 1
         self.diary.paused |= {name} if function.__name__ == "pause" else set()
         if self._trace:

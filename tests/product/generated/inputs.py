@@ -17,9 +17,9 @@ from types import SimpleNamespace
 from host_tools.client import ClusterError
 from host_tools.folders import FIRMWARE
 from host_tools.simulation import Board, Simulation, pins
-from tests.product.pump import Pump, cluster
-from tests.product.scenes import SNTP
-from tests.product.seeds import Result
+from tests.product.harness.pump import Pump, cluster
+from tests.product.harness.scenes import SNTP
+from tests.product.harness.seeds import Result
 
 PIN = 26
 FAULTS = "cut_power", "reset", "update"

@@ -6,13 +6,13 @@ from functools import partial
 from random import Random
 
 from host_tools.folders import FIRMWARE
-from tests.product import orders
 from tests.product.generated import apps, heating, inputs, steps, tanks
 from tests.product.generated.diary import Relay
 from tests.product.generated.garden import Garden
 from tests.product.generated.mutants import GENERATED_MUTANTS
-from tests.product.mutants import edited
-from tests.product.seeds import Result
+from tests.product.harness import orders
+from tests.product.harness.mutants import edited
+from tests.product.harness.seeds import Result
 
 SHAPES = (1, 0), (1, 0), (1, 1), (1, 1), (1, 2), (3, 0), (3, 0)  # nodes and client boards
 FAULTS = "cut_power", "cut_power", "reset", "isolate", "lose_link", "stall", "update", "blackout"
@@ -22,7 +22,7 @@ CLOCK_ERRORS_S = 12 * 3600, -3600, 600, -3 * 86400, 3650 * 86400
 
 
 def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None):
-    """As `tests.product.seeds.simulate`."""
+    """As `tests.product.harness.seeds.simulate`."""
     if seed % 18 == 16 and not mutant:
         return tanks.simulate(seed, trace, firmware)
     if seed % 27 == 26 and not mutant:

@@ -4,7 +4,7 @@ Each plot writes its own app, and judges it by the pins, the true time and the r
 """
 
 from host_tools.config import export_file
-from host_tools.ops.restore import Import, exported
+from host_tools.ops.backup.restore import Import, exported
 from tests.product.generated import apps
 
 NAME = "water"

@@ -9,11 +9,12 @@ from types import SimpleNamespace
 
 from host_tools.client import ClusterError, Refused
 from host_tools.folders import FIRMWARE
-from host_tools.ops import pauses, survey
+from host_tools.ops.backup import pauses
+from host_tools.ops.diagnosis import survey
 from host_tools.simulation import Simulation
-from tests.product.observers import relay_overlap, relay_periods
-from tests.product.pump import Pump, cluster
-from tests.product.seeds import Result
+from tests.product.harness.observers import relay_overlap, relay_periods
+from tests.product.harness.pump import Pump, cluster
+from tests.product.harness.seeds import Result
 
 MAX_ON_S, FILL_S = 8, 3
 REST_S = 200  # Any rest after up to three overruns is shorter.
@@ -154,7 +155,7 @@ class Tank(Pump):
 
 
 def simulate(seed, trace=None, firmware=FIRMWARE, old=None, plot=None, type=None):
-    """As `tests.product.seeds.simulate`. With `old`, boards change between the versions."""
+    """As `tests.product.harness.seeds.simulate`. With `old`, boards change between the versions."""
     random, began = Random(seed), time.process_time()
     plot = plot or random.choice((stuck, stuck, sticks_at_times, writes, deletion))
     type = type or random.choice(LASTING)

@@ -18,7 +18,7 @@ from host_tools.toolchain.firmware.core_layout import CORE_LAYOUT
 from host_tools.toolchain.firmware.linked_firmware import EXPORTS, INTERPRETER, NODE, Public
 from host_tools.toolchain.linker import LinkError
 from host_tools.toolchain.mpy import compiler, peephole
-from tests.support.board_folder import STAND_INS
+from tests.support.portable.board_folder import STAND_INS
 
 ROOT = Path(__file__).resolve().parents[3]
 # What mpy-cross calls the machine code of interpreters that may be here

@@ -7,7 +7,7 @@ import sys
 import time
 from array import array
 
-from tests.support.asserts import raises
+from tests.support.portable.asserts import raises
 
 PORTABLE = True
 

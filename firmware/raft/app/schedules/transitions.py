@@ -19,7 +19,9 @@ if TYPE_CHECKING:
     from raft.app.schedules.schedule import Schedule
 
 START_S = 7  # beside `late_s`, within which the record of a start is in time
-RESTORED = 1_000_000  # An import raises fencing numbers by that much (host_tools/ops/fencing.py).
+RESTORED = (
+    1_000_000  # An import raises fencing numbers by that much (host_tools/ops/backup/fencing.py).
+)
 
 
 async def note_past(schedule: "Schedule", record: "Record") -> None:

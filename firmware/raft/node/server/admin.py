@@ -12,7 +12,7 @@ An order, behind the header of a client's ADMIN frame:
     RESERVE   u8 7, an announcement (table.py) for a node that is about to be added
     COMPACT   u8 8: to any node: write a snapshot, so that a start replays no earlier state
     RESTORE   u8 9, what a WRITE carries: as that, but a full store takes it too. The sender has
-              checked that every member can hold the result (host_tools/ops/restore.py)
+              checked that every member can hold the result (host_tools/ops/backup/restore.py)
 """
 
 from raft.interpreter import WAKES_LATE

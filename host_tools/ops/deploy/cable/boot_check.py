@@ -9,10 +9,11 @@ from typing import Any
 import serial
 
 from host_tools.config.cluster import is_address
-from host_tools.device import app_failures, ports, usb
+from host_tools.device import ports, usb
 from host_tools.device.flashing import Report
-from host_tools.device.joining import WRONG_PASSWORD, remedy_for
-from host_tools.device.log_parser import Item, LogParser
+from host_tools.device.messages import app_failures
+from host_tools.device.messages.joining import WRONG_PASSWORD, remedy_for
+from host_tools.device.messages.log_parser import Item, LogParser
 from host_tools.device.repl import ReplError
 from host_tools.ops.deploy.judging.regressions import counts
 from host_tools.ops.deploy.outcome import DeployError, Heap

@@ -8,9 +8,10 @@ from pathlib import Path
 from host_tools.config import boards
 from host_tools.config.boards import Board
 from host_tools.config.partitions import APP, RAFT
-from host_tools.device import backup, detect, firmware_image, flashing, romfs
+from host_tools.device import backup, detect, flashing, romfs
 from host_tools.device.detect import IN_LOADER, STUBBORN
 from host_tools.device.flashing import Report
+from host_tools.device.images import firmware_image
 from host_tools.device.loader import PRESS_S
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError

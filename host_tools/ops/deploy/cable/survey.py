@@ -6,8 +6,9 @@ from host_tools.config import boards
 from host_tools.config.boards import Board
 from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
-from host_tools.device import bluetooth_memory, downloads, flashing, heaps
+from host_tools.device import downloads, flashing, heaps
 from host_tools.device.detect import Asked
+from host_tools.device.images import bluetooth_memory
 from host_tools.ops import board_setup
 from host_tools.ops.deploy import measure, plan
 from host_tools.ops.deploy.cable import cable, install

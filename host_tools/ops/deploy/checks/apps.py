@@ -12,10 +12,11 @@ from host_tools.config.cluster import AUTO, Cluster, Member
 from host_tools.config.target import Target
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
-from host_tools.ops import board_plan, board_setup, capacity, memory_advice
+from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.checks import hazards, key_warnings
 from host_tools.ops.deploy.checks import settings as stored_settings
+from host_tools.ops.memory import board_plan, capacity, memory_advice
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import app_warnings, measuring, timing, tls
 from host_tools.toolchain.analysis.app_keys import Keys

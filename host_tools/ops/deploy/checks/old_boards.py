@@ -6,7 +6,7 @@ Such boards get this version only by cable and all at once, so that old and new 
 from collections.abc import Collection, Mapping
 
 from host_tools import text
-from host_tools.client.status import Status, Statuses
+from host_tools.client.reports.status import Status, Statuses
 from host_tools.config.cluster import Cluster
 from host_tools.device.detect import Asked
 from host_tools.device.repl import Repl

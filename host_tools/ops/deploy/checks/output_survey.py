@@ -5,15 +5,18 @@ from contextlib import suppress
 from dataclasses import replace
 
 from host_tools.client import Client, ClusterError, locks
-from host_tools.client.status import NO_STATUS, Status
+from host_tools.client.reports.status import NO_STATUS, Status
 from host_tools.config import boards
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device.detect import NOTHING, Asked
 from host_tools.device.repl import Repl
-from host_tools.ops import board_plan, client_boards, fencing, ota, quorum
+from host_tools.ops import client_boards, ota
+from host_tools.ops.backup import fencing
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.checks.output_changes import Board
+from host_tools.ops.membership import quorum
+from host_tools.ops.memory import board_plan
 from host_tools.toolchain import building, symbols
 from host_tools.toolchain.analysis.description import Output
 from host_tools.toolchain.errors import BuildError

@@ -7,8 +7,8 @@ from contextlib import suppress
 from host_tools.client import Client, ClusterError, readings, settings
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
-from host_tools.ops import quorum
-from host_tools.ops.restore import shown
+from host_tools.ops.backup.restore import shown
+from host_tools.ops.membership import quorum
 from host_tools.raftlib import node_parameters, reading_keys, setting_form, setting_rules
 from host_tools.toolchain.analysis.description import COMPUTED, Description
 

@@ -3,13 +3,14 @@
 from collections.abc import Collection, Iterable
 
 from host_tools.config.cluster import Cluster
-from host_tools.ops import board_plan, remote_logs
+from host_tools.ops import remote_logs
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.judging import regressions
 from host_tools.ops.deploy.judging.observed import ObservedBoard, fetch_statuses, sampled_readings
 from host_tools.ops.deploy.judging.regressions import BUSY, Problem
 from host_tools.ops.deploy.network import network
+from host_tools.ops.memory import board_plan
 from host_tools.raftlib import excuses, limits
 from host_tools.toolchain import symbols
 

@@ -4,10 +4,11 @@ import shlex
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
-from host_tools.client import Client, ClusterError, schedules
+from host_tools.client import Client, ClusterError
 from host_tools.client.jobs import holder_of
-from host_tools.client.status import Status
-from host_tools.ops import quorum
+from host_tools.client.reports import schedules
+from host_tools.client.reports.status import Status
+from host_tools.ops.membership import quorum
 from host_tools.toolchain.analysis.description import Description
 
 RUN_S = 3.0  # A job counts as tried after so long. A failing task has raised three times by then.

@@ -20,11 +20,10 @@ from contextlib import suppress
 from threading import RLock
 
 from host_tools.client import Client
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
-from host_tools.ops import quorum
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.judging import sensors
 from host_tools.ops.deploy.judging.baseline import Baseline
@@ -38,6 +37,7 @@ from host_tools.ops.deploy.judging.observed import (
 from host_tools.ops.deploy.judging.regressions import BUSY, Problem
 from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.outcome import DeployError
+from host_tools.ops.membership import quorum
 from host_tools.toolchain import symbols
 
 POLL_S = 0.4

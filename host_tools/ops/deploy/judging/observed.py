@@ -5,15 +5,17 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
-from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops import board_plan, quorum, remote_logs
+from host_tools.device.messages.log_parser import UNPRINTABLE
+from host_tools.ops import remote_logs
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.judging import regressions, sensors
 from host_tools.ops.deploy.judging.regressions import CRASHED, RAISED, Problem
+from host_tools.ops.membership import quorum
+from host_tools.ops.memory import board_plan
 from host_tools.ops.ota import Updater
 from host_tools.raftlib import loader
 from host_tools.toolchain.analysis.description import Description

@@ -10,8 +10,8 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import asdict
 from typing import NamedTuple
 
-from host_tools.client.status import Members, Status
-from host_tools.ops.problems import PHRASES
+from host_tools.client.reports.status import Members, Status
+from host_tools.ops.diagnosis.problems import PHRASES
 from host_tools.raftlib import excuses, verdict
 from host_tools.text import reason
 

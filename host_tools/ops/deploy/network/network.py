@@ -8,18 +8,18 @@ from contextlib import ExitStack, suppress
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from host_tools.client import busy
-from host_tools.client.pending import text
-from host_tools.client.status import Status
+from host_tools.client.reports.status import Status
+from host_tools.client.transport import busy
+from host_tools.client.transport.pending import text
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
-from host_tools.device.log_parser import Item
-from host_tools.ops import capacity
+from host_tools.device.messages.log_parser import Item
 from host_tools.ops.deploy import plan, runs
 from host_tools.ops.deploy.network.transfer import Transfer, room_for
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError, VersionInDoubt
 from host_tools.ops.deploy.route import Turn
+from host_tools.ops.memory import capacity
 from host_tools.ops.ota import ANSWER_S, Reached, UpdateError, Updater
 from host_tools.raftlib import board_requests as wire
 from host_tools.toolchain import archive

@@ -5,13 +5,13 @@ from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
 
-from host_tools.client import busy
-from host_tools.client.overview import foreign_of
-from host_tools.client.status import Statuses
+from host_tools.client.reports.overview import foreign_of
+from host_tools.client.reports.status import Statuses
+from host_tools.client.transport import busy
 from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
 from host_tools.device.flashing import Report
-from host_tools.ops import board_plan, capacity, client_boards, ota
+from host_tools.ops import client_boards, ota
 from host_tools.ops.deploy import measure, plan
 from host_tools.ops.deploy.checks import output_changes, output_survey
 from host_tools.ops.deploy.checks.old_boards import OldBoards
@@ -20,6 +20,7 @@ from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.network.transfer import Transfer
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.route import Options, Route, Turn
+from host_tools.ops.memory import board_plan, capacity
 
 
 class NetworkRoute(Route):

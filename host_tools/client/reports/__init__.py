@@ -1,0 +1,1 @@
+"""What boards report about themselves and their jobs. Nothing here does input or output."""

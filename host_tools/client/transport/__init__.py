@@ -1,0 +1,1 @@
+"""Sends requests to nodes, repeats them, and reads the replies."""

@@ -1,0 +1,1 @@
+"""MicroPython's images: their formats, the changes that raftctl makes, and their faults."""

@@ -1,0 +1,1 @@
+"""Parses what boards print, and puts it into sentences."""

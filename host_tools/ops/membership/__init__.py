@@ -1,0 +1,1 @@
+"""Changes a running cluster's members and its key, without losing its majority."""

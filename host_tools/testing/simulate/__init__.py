@@ -1,0 +1,1 @@
+"""`raftctl simulate`: random faults for a project's apps. Start reading at schedule.py."""

@@ -1,6 +1,0 @@
-"""Stands in for the module `neopixel` of a board."""
-
-from host_tools.virtual import process as _process
-from host_tools.virtual.hardware import drivers as _model
-
-globals().update(_process.chip().bound(_model.NeoPixel))

@@ -1,0 +1,1 @@
+"""Clients for tests, and fake nodes for them."""

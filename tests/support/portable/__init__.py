@@ -1,0 +1,1 @@
+"""Helpers that run under MicroPython too."""

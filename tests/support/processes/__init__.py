@@ -1,0 +1,1 @@
+"""Nodes, boards and bridges as real processes."""

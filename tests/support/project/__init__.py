@@ -1,0 +1,1 @@
+"""Users' projects for tests."""
