@@ -19,7 +19,7 @@ def for_write(client: Client, key: str, value: bytes) -> str:
     if settings.is_setting(key):
         with suppress(ClusterError):
             declared = [
-                os.fsdecode(one.key) for one in client._run(settings.in_force(client._asks))
+                os.fsdecode(one.key) for one in client.perform(settings.in_force)
             ]
     return "" if key in declared else _misspelled(key, declared) or _text(key, value)
 

@@ -18,6 +18,7 @@ from host_tools.client.reports.overview import rightful
 from host_tools.client.reports.schedules import Job, Record, Run
 from host_tools.client.reports.status import Status, Statuses, parsed
 from host_tools.client.transport.pending import NotCommitted, Refused, Request, Steps
+from host_tools.client.transport.protocol import Exchange
 from host_tools.raftlib import (
     control,
     counters,
@@ -45,12 +46,11 @@ CONTENDED = "the schedule's record keeps changing: try again"
 
 def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> dict[int, Status]:
     """Of nodes and client boards. Raises NotCommitted if no node answers, not even as busy."""
-    asks = client._asks
-    end = asks.now() + client.timeout
-    while not (nodes := client._run(operations.statuses(asks, None, asks.now() + STATUS_S))):
+    end = client.now() + client.timeout
+    while not (nodes := client.perform(operations.statuses, None, client.now() + STATUS_S)):
         if client.busy_nodes:
             break
-        if asks.now() >= end:
+        if client.now() >= end:
             raise NotCommitted(f"no node answers: {client.advice}")
     return parsed({**rightful(nodes), **client._client_statuses(client_board_s)})
 
@@ -74,14 +74,14 @@ def holder_of(lock: bytes | None) -> int:
     return int(counters.holder_in(lock)[1])
 
 
-def is_free(name: str, lock: bytes | None) -> Steps[bool]:
+def is_free(asks: Exchange, name: str, lock: bytes | None) -> Steps[bool]:
     """lock: its value, which names a dead holder until the next board needs the lock."""
     if not (parsed_lock := counters.parse_lock(lock or None)):
         return False
     _, owner, expiry = parsed_lock
     if not owner:
         return True
-    steady = yield from _steady(name)
+    steady = yield from _steady(asks, name)
     return bool(steady) and int.from_bytes(steady[:4], "little") >= int(expiry)
 
 
@@ -122,7 +122,7 @@ def _completed(client: Client, job: Job, seen: Statuses) -> Job:
             job = replace(job, is_interrupted=job.is_interrupted and holder != job.last_board)
         reports = schedules.reports_of(seen, job.name).values()
         is_awaited = any(one.state == "waiting" and not one.reason for one in reports)
-        job = replace(job, is_free=is_awaited and client._run(is_free(job.name, lock)))
+        job = replace(job, is_free=is_awaited and client.perform(is_free, job.name, lock))
     for run in _runs(client, job.name, bool(job.boards))[:1] if job.result else ():
         if run.number == job.runs or run.result == job.result == schedules.MISSED:
             job = replace(job, last_start_utc=run.utc, last_age_s=run.age_s)
@@ -150,19 +150,19 @@ def _as_recorded(run: Run, job: Job) -> Run:
 
 def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:
     """Without a time of day, only a lock that is held gives the ages."""
-    value, end = client.get(history.PREFIX + name.encode()), client._asks.now() + HANDOVER_S
+    value, end = client.get(history.PREFIX + name.encode()), client.now() + HANDOVER_S
     while True:
         lock = client.get(name)
         found = control.runs(value, lock)
         is_dated = counters.holder_in(lock)[2] or not found or found[0]["utc"]
-        if is_dated or not awaits_holder or client._asks.now() >= end:
+        if is_dated or not awaits_holder or client.now() >= end:
             break
         client._sleep(POLL_S)
-    steady = client._run(_steady(name)) if found else b""
+    steady = client.perform(_steady, name) if found else b""
     return [Run(**fields) for fields in control.with_true_ages(found, lock, steady)]
 
 
-def _steady(name: str) -> Steps[bytes]:
+def _steady(asks: Exchange, name: str) -> Steps[bytes]:
     """Empty if the leader doesn't answer, or its version doesn't know the query."""
     return bytes(
         (yield Request(messages.READ, requests.read(records.STEADY + name.encode()))) or b""

@@ -14,7 +14,7 @@ def marked(client: Client, prefix: bytes) -> set[bytes]:
     """The locks that start with `prefix`. Raises NotCommitted; ValueError for a long prefix."""
     if len(prefix) > kv.MAX_KEY:
         raise ValueError(f"a prefix has at most {kv.MAX_KEY} bytes, this one {len(prefix)}")
-    return client._run(_marked(client._asks, prefix))
+    return client.perform(_marked, prefix)
 
 
 def is_marked(client: Client, key: bytes) -> bool:
@@ -22,7 +22,7 @@ def is_marked(client: Client, key: bytes) -> bool:
     if not 0 < len(key) <= kv.MAX_KEY:
         return False
     # A key sorts before all others that start with it.
-    return key in client._run(_marked(client._asks, key, first_page=True))
+    return key in client.perform(_marked, key, first_page=True)
 
 
 def require_deletable(client: Client, key: bytes) -> None:

@@ -122,6 +122,11 @@ def current(asks: Exchange, declared: Iterable[Declaration], seen: Statuses) -> 
     return [one for one in kept if one.boards]
 
 
+def still_declared(asks: Exchange, seen: Statuses) -> Steps[list[Declaration]]:
+    """Read the declarations, and keep the `current` ones."""
+    return current(asks, (yield from read(asks)), seen)
+
+
 def _has_settings(status: Status) -> bool:
     return status.has_settings
 

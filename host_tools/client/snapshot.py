@@ -43,7 +43,7 @@ def read(client: Client, prefix: bytes, with_ttls: bool = False) -> Snapshot:
 
     Raises NotCommitted, or ValueError if the prefix is too long.
     """
-    return client._run(_read(client._asks, prefix, with_ttls))
+    return client.perform(_read, prefix, with_ttls)
 
 
 def _read(asks: Exchange, prefix: bytes, with_ttls: bool) -> Steps[Snapshot]:

@@ -235,7 +235,7 @@ class Client(Asking):
         def request(board: int) -> dict[int, dict[str, Any]]:
             try:
                 with Asking(replace(self.cluster.around(board), secrecy=True), timeout) as own:
-                    return own._run(operations.statuses(own._asks, [board]))
+                    return own.perform(operations.statuses, [board])
             except (FileError, OSError):
                 return {}
 

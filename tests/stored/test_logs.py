@@ -273,7 +273,7 @@ def test_settings_and_their_declarations_are_read(garden, release):
     garden.power_on()
 
     client, boards = garden.client, tuple(garden.boards)
-    feed_at, water_s = client._run(settings.read(client._asks))
+    feed_at, water_s = client.perform(settings.read)
     assert (water_s.name, water_s.boards) == ("water_s", boards)
     assert water_s.allowed == "a whole number from 1 to 3600 s"
     assert (water_s.value_of(None), water_s.value_of(client.get(water_s.key))) == (30, 45)

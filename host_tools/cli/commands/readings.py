@@ -26,7 +26,7 @@ def readings(cluster_file: Path, timeout: float, as_json: bool) -> None:
     measured it. A reading has several lines if boards declare it differently.
     """
     with connected(cluster_file, timeout) as client:
-        found = client._run(read(client._asks, jobs.statuses(client)))
+        found = client.perform(read, jobs.statuses(client))
     if as_json:
         click.echo(json.dumps([_as_object(one) for one in found]))
     elif found:

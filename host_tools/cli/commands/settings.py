@@ -34,9 +34,8 @@ def settings(cluster_file: Path, timeout: float, as_json: bool) -> None:
     delete settings/NAME`. A setting has several lines if boards declare it differently.
     """
     with connected(cluster_file, timeout) as client:
-        recorded = client._run(declared.read(client._asks))
         statuses = rightful(time_of_day.node_statuses(client))
-        listed = declared.current(client._asks, recorded, statuses)
+        listed = client.perform(declared.still_declared, statuses)
         rows = [(one, client.get(one.key)) for one in listed]
     if as_json:
         click.echo(json.dumps([_as_object(*row) for row in rows]))

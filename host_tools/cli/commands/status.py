@@ -81,7 +81,7 @@ def status(
     wait_s = timeout or (TIMEOUT_S if check else WAIT_S)
     with connected(cluster_file, wait_s if timeout or flash else max(wait_s, REPLY_S)) as client:
         if flash:
-            found = client._run(survey.steps(client._asks, parsed(client.statuses()), {}, False))
+            found = client.perform(survey.steps, parsed(client.statuses()), {}, False)
         else:
             found = survey.take(client, wait_s)
         if not (check or as_json):

@@ -6,7 +6,8 @@ import os
 import socket
 import threading
 import time
-from typing import Self
+from collections.abc import Callable
+from typing import Concatenate, ParamSpec, Self
 
 from host_tools import compat
 from host_tools.client.transport.pending import NO_EFFECT, NotCommitted, Steps, T
@@ -14,6 +15,8 @@ from host_tools.client.transport.protocol import Exchange, HasExchange
 from host_tools.config import cluster as cluster_file
 from host_tools.config.cluster import Cluster
 from host_tools.raftlib import messages
+
+P = ParamSpec("P")
 
 
 class Asking(HasExchange):
@@ -47,6 +50,22 @@ class Asking(HasExchange):
 
     def close(self) -> None:
         self._asks.close()
+
+    def perform(
+        self,
+        operation: Callable[Concatenate[Exchange, P], Steps[T]],
+        *args: P.args,
+        **kwargs: P.kwargs,
+    ) -> T:
+        """Take the steps of an operation, such as those of operations.py, and return its result.
+
+        This and `now` are for the host tools, and no part of the stable API.
+        """
+        return self._run(operation(self._asks, *args, **kwargs))
+
+    def now(self) -> float:
+        """The time by which operations count their deadlines, in seconds."""
+        return self._asks.now()
 
     def _run(self, steps: Steps[T]) -> T:
         """Take the steps, when no other thread does; what they return."""

@@ -62,7 +62,7 @@ def total_bytes(client: Client, boards: Mapping[int, Status]) -> int:
 
     The keys of what no board declares any more don't count, since the owner may delete them.
     """
-    return client._run(_total_bytes(client._asks, boards))
+    return client.perform(_total_bytes, boards)
 
 
 def _total_bytes(asks: Exchange, boards: Mapping[int, Status]) -> Steps[int]:

@@ -47,7 +47,7 @@ def _as_declared(client: Client, entries: dict[bytes, Entry]) -> dict[bytes, Ent
     """With the values of settings read by their types. Raises Refused for a new misfit."""
     if not any(map(settings.is_setting, entries)):
         return entries
-    declared, problems = client._run(settings.in_force(client._asks)), []
+    declared, problems = client.perform(settings.in_force), []
     for key in sorted(entries.keys() & {one.key for one in declared}):
         try:
             value = settings.entered(declared, key, entries[key].value)

@@ -92,9 +92,9 @@ class Survey:
 
 def take(client: Client, wait_s: float, lists_store: bool = False) -> Survey:
     """For a blocking client. wait_s: for nodes that don't answer."""
-    asks, clients = client._asks, client._client_statuses(max(wait_s, client_boards.ASK_S))
-    nodes = client._run(operations.statuses(asks, None, asks.now() + wait_s))
-    return client._run(steps(asks, parsed(nodes), parsed(clients), lists_store, wait_s))
+    clients = client._client_statuses(max(wait_s, client_boards.ASK_S))
+    nodes = client.perform(operations.statuses, None, client.now() + wait_s)
+    return client.perform(steps, parsed(nodes), parsed(clients), lists_store, wait_s)
 
 
 def measure_records(client: Client, found: Survey) -> None:
@@ -167,7 +167,7 @@ def _read_store(asks: Exchange, found: Survey, lists_store: bool) -> Steps[None]
     found.locks = {name: stored.get(key) for name, key in locks.items()}
     found.holds = {name: schedules.holds(stored.get(key)) for name, key in holds.items()}
     for name, lock in found.locks.items():
-        if (yield from is_free(name, lock)):
+        if (yield from is_free(asks, name, lock)):
             found.free.append(name)
     if lists_store or any(status.has_readings for status in found.boards.values()):
         found.readings = yield from readings.read(asks, found.boards)

@@ -145,8 +145,7 @@ def _with_stop(row: Row, statuses: Statuses) -> Row:
 
 
 def _settings(client: Client, statuses: Statuses) -> Iterator[Row]:
-    recorded = client._run(settings.read(client._asks))
-    for one in settings.current(client._asks, recorded, statuses):
+    for one in client.perform(settings.still_declared, statuses):
         declaration = one.fields
         yield ["setting", declaration, one.value_of(client.get(one.key))]
 
@@ -154,7 +153,7 @@ def _settings(client: Client, statuses: Statuses) -> Iterator[Row]:
 def _change(client: Client, action: str, name: str, value: str) -> str:
     """Returns what a stop has ended (`control.stoppable`). Raises ValueError, ClusterError."""
     if action == "set":
-        if all(one.name != name for one in client._run(settings.in_force(client._asks))):
+        if all(one.name != name for one in client.perform(settings.in_force)):
             raise ValueError("no app declares such a setting")
         client.put(setting_rules.PREFIX + name.encode(), json.dumps(value, ensure_ascii=False))
     elif action == "run":

@@ -73,7 +73,7 @@ def test_the_longest_keys_and_values_watches_and_the_status(house):
     def work(client):
         house.put(client, len(KEYS))
         assert client.keys(b"settings/") == sorted(KEYS)
-        assert client._run(operations.items(client._asks, b"settings/")) == house.values
+        assert client.perform(operations.items, b"settings/") == house.values
         with client.watch(b"settings/") as watch:
             house.put(client, 5)
             changes = [next(watch) for _ in range(5)]

@@ -28,7 +28,7 @@ def test_many_keys_give_what_single_reads_give(tmp_path):
     rng.shuffle(keys)
 
     with fake_cluster(tmp_path / "cluster.toml", leader) as fake, Client(fake.file) as client:
-        found = client._run(operations.get_many(client._asks, [b"", bytes(65), *keys, *keys]))
+        found = client.perform(operations.get_many, [b"", bytes(65), *keys, *keys])
 
     assert found == stored
     reads = {one.number for one in fake.requests if one.kind == messages.READ}

@@ -32,7 +32,7 @@ for number in range(30):
 
 
 def declared(project):
-    return project._client._run(settings.in_force(project._client._asks))
+    return project._client.perform(settings.in_force)
 
 
 def health(project):
@@ -159,7 +159,7 @@ def test_a_client_board_declares_too(tmp_path, sleeps):
         project.wait_for(lambda: "limit 7" in lines)
 
         project.set("settings/limit", 10)
-        assert client._run(settings.misfits(client._asks, [21])) == ["limit"]
+        assert client.perform(settings.misfits, [21]) == ["limit"]
 
 
 @pytest.mark.slow
