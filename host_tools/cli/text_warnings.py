@@ -18,9 +18,7 @@ def for_write(client: Client, key: str, value: bytes) -> str:
     declared = []
     if settings.is_setting(key):
         with suppress(ClusterError):
-            declared = [
-                os.fsdecode(one.key) for one in client.perform(settings.in_force)
-            ]
+            declared = [os.fsdecode(one.key) for one in client.perform(settings.in_force)]
     return "" if key in declared else _misspelled(key, declared) or _text(key, value)
 
 

@@ -31,6 +31,8 @@ def read(path: Path, module: str, known: Mapping[str, object]) -> ast.Module:
         if isinstance(node, ast.ImportFrom) and node.level:
             node.module = ".".join([*parts[: -node.level], *filter(None, [node.module])])
             node.level = 0
+        elif isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and node.args.posonlyargs:
+            raise LinkError(f"{path}, line {node.lineno}: MicroPython has no `/` in a signature")
     _Stripper(known).visit(tree)
     return tree
 

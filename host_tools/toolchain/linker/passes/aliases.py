@@ -44,6 +44,9 @@ def resolve(program: Program, alias: str) -> None:
                 node.attr for node in user.nodes(ast.Attribute) if type(node.ctx) is ast.Store
             }
         for name in sorted(taken & attributes.keys()):
-            raise LinkError(f"{user.name} has `{name}`, an alias in {module.name}: rename it")
+            raise LinkError(
+                f"{user.name} has `{name}`, an alias in {module.name}, and so reserved in all "
+                "classes: rename it"
+            )
         for attribute in user.nodes(ast.Attribute):
             attribute.attr = attributes.get(attribute.attr, attribute.attr)

@@ -58,11 +58,11 @@ def _constructor(node: ast.ClassDef) -> ast.FunctionDef:
 def _back_pointer(part: ast.ClassDef) -> str:
     """The attribute in which the part keeps its owner."""
     constructor = _constructor(part)
-    match constructor.body[0], constructor.args.args:
+    match constructor.body[0], [node for node in walk(constructor.args) if type(node) is ast.arg]:
         case ast.Assign([ast.Attribute(attr=back)], ast.Name(value)), [_, owner]:
-            if value == owner.arg:
+            if value == owner.arg and owner in constructor.args.args:
                 return back
-    raise LinkError(f"the constructor of {part.name} must first store its owner")
+    raise LinkError(f"the constructor of {part.name} must take only its owner, and store it first")
 
 
 def _members(part: ast.ClassDef) -> set[str]:
@@ -113,8 +113,8 @@ class _Shortener(Transformer):
     def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
         if node.attr in self._members:
             raise LinkError(
-                f"{self._module}, line {node.lineno}: `{node.attr}` is the name of a part, which "
-                "can only be used as `owner.part.member`"
+                f"{self._module}, line {node.lineno}: `{node.attr}` is the name of a part, and so "
+                "reserved in all classes. Use the part as `owner.part.member`, or rename this"
             )
         part = node.value
         if isinstance(part, ast.Attribute) and node.attr in self._members.get(part.attr, ()):

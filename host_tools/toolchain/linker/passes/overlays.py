@@ -30,7 +30,9 @@ def split(program: Program, table: Table, keep: str) -> None:
             module, _, path = entry.partition(":")
             method = methods.get(origins.Origin(module.replace(".", "/") + ".py", path))
             if method is None:
-                raise LinkError(f"{name} is to have {entry}, which doesn't exist")
+                raise LinkError(f"{name} is to have {entry}, which doesn't exist or is async")
+            if method.decorator_list:
+                raise LinkError(f"{name} can't have {entry}, which has a decorator")
             moved = _move(program, method, overlay)
             if entries[entry] is not ONCE and keep.partition(":")[0] in program.modules:
                 told = [ast.Name("__name__", ast.Load()), ast.Constant(entries[entry])]
@@ -43,7 +45,11 @@ def _move(program: Program, method: ast.FunctionDef, overlay: Module) -> ast.Fun
     number = next(program.numbers)
     moved.name, local = f"{overlay.name}:entry_{number}", f"entry_{number}__"
     overlay.tree.body.append(moved)
-    arguments: list[ast.expr] = [ast.Name(own.arg, ast.Load()) for own in method.args.args]
+    # The method keeps its signature, and hands all that it has got to its body by position.
+    own = method.args
+    names = [one.arg for one in (*own.args, own.vararg, *own.kwonlyargs, own.kwarg) if one]
+    moved.args = ast.arguments([], [ast.arg(name) for name in names], None, [], [], None, [])
+    arguments: list[ast.expr] = [ast.Name(name, ast.Load()) for name in names]
     method.body = [
         ast.ImportFrom(overlay.name, [ast.alias(moved.name, local)], 0),
         ast.Return(ast.Call(ast.Name(local, ast.Load()), arguments, [])),
