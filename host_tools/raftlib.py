@@ -26,8 +26,8 @@ from raft.app.settings import publish as setting_publish
 from raft.app.settings import reading_form, reading_keys, sensors
 from raft.app.settings import rules as setting_rules
 from raft.consensus.state import ROLES
+from raft.health import board_problems, input_problems, job_problems, summaries, verdict
 from raft.health import restarts as restart_rules
-from raft.health import summaries, verdict
 from raft.interpreter import draw, sync, sync_folder
 from raft.node.capacity import table as capacity
 from raft.node.server import admin, watchers
@@ -62,6 +62,7 @@ __all__ = [
     "StoreError",
     "access",
     "admin",
+    "board_problems",
     "board_requests",
     "capacity",
     "client_codec",
@@ -76,8 +77,10 @@ __all__ = [
     "history",
     "hold_format",
     "hold_review",
+    "input_problems",
     "interpreter",
     "interval",
+    "job_problems",
     "kv",
     "leads",
     "ledger",

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from host_tools.raftlib import verdict
+from host_tools.raftlib import board_problems, verdict
 from tests.product.generated import heating
 from tests.product.generated.apps import App
 from tests.product.generated.garden import Garden
@@ -45,6 +45,6 @@ def test_a_false_promise_is_found(monkeypatch):
 
 
 def test_a_false_alarm_is_found(monkeypatch):
-    monkeypatch.setitem(verdict.PHRASES, "ok", "has missed a sample")
+    monkeypatch.setitem(board_problems.PHRASES, "ok", "has missed a sample")
 
     assert "all is well" in complaint("glitches", [1])

@@ -1,4 +1,4 @@
-"""Names the restarts behind an unstable job. A board has little heap beside the verdict's code."""
+"""Names the restarts behind an unstable job. A part of verdict.py."""
 
 COUNTED_MS = 780000  # for which a change of holders can count (locks/hold_format.py)
 REJOIN_MS = 120000  # after a start, in which its job may still change boards because of that

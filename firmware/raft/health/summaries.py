@@ -8,6 +8,7 @@ if TYPE_CHECKING:
 
 CHECKSUM_ROUNDS = 8  # of statuses at most, until `are_compared`
 MAX_PAGES = 64  # of one status
+RELAY_FAULTS = "no_proof", "stuck"
 
 
 class Summary:
@@ -153,6 +154,11 @@ def foreign_among(standings: dict) -> list:
     """
     refused = max(standings.values())[-1] if standings else ()
     return [node for node in refused if node in standings and standings[node][0]]
+
+
+def is_ready(state: str, has_reason: bool) -> bool:
+    """A board that waits without an obstacle takes the lock as soon as it is free."""
+    return state == "running" or state == "waiting" and not has_reason
 
 
 def schedule_names(summaries: dict[int, Summary]) -> set:

@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 from host_tools.client.transport.busy import HEAP_REMEDY
 from host_tools.device.messages.log_parser import UNPRINTABLE
-from host_tools.raftlib import verdict
+from host_tools.raftlib import board_problems, input_problems, job_problems, verdict
 
 DAMAGE_MANUAL = 'see "When the flash is damaged" in `raftctl manual members`'
 LOG_MANUAL = 'see "A wrong or empty log" in `raftctl manual members`'
@@ -14,7 +14,7 @@ RESTARTS_REMEDY = (
     "check those boards' power supplies, and `raftctl logs` after a fault; this report ends a few "
     "minutes after the last restart"
 )
-PHRASES = verdict.PHRASES
+PHRASES = verdict.PHRASES | board_problems.PHRASES | job_problems.PHRASES | input_problems.PHRASES
 
 # By subject and type. The table in manual/raftctl.md is generated from this one.
 TABLE = {
