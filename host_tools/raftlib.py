@@ -25,7 +25,7 @@ from raft.app.settings import form as setting_form
 from raft.app.settings import publish as setting_publish
 from raft.app.settings import reading_form, reading_keys, sensors
 from raft.app.settings import rules as setting_rules
-from raft.consensus.state import ROLES
+from raft.consensus.constants import ROLES
 from raft.health import board_problems, input_problems, job_problems, summaries, verdict
 from raft.health import restarts as restart_rules
 from raft.interpreter import draw, sync, sync_folder

@@ -2,7 +2,7 @@
 
 import machine
 
-from raft.consensus.state import FOLLOWER, LEADER
+from raft.consensus.constants import FOLLOWER, LEADER
 
 STEPS = 16  # in one turn of two seconds
 

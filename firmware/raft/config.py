@@ -44,7 +44,7 @@ and `key`. The client library needs only that, `nodes` and `secrecy`.
 import json
 from binascii import unhexlify
 
-from raft.consensus.state import ELECTION_MS, HEARTBEAT_MS
+from raft.consensus.constants import ELECTION_MS, HEARTBEAT_MS
 from raft.members import LEARNER, MAX_MEMBERS, VOTER, Members, record
 from raft.state.sessions import SESSION_S
 from raft.wire.seal import KEY_BYTES, keys_of

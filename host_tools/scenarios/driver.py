@@ -5,8 +5,8 @@ if TYPE_CHECKING:
     from typing import Callable
 
     from raft.consensus.raft import Raft
+    from raft.consensus.ready import Ready
     from raft.consensus.rpc import Message
-    from raft.consensus.state import Ready
 
 
 def drive(

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from typing import Callable
 
     from host_tools.scenarios.entries import Entry
+    from raft.consensus.ready import Ready
     from raft.consensus.rpc import Message
-    from raft.consensus.state import Ready
 
 SECTORS = 32
 ERASED = b"\xff" * BLOCK_BYTES

@@ -24,6 +24,7 @@ from host_tools.client.reports.overview import leader_of
 from host_tools.device import ports
 from host_tools.device.messages import app_failures, event_words, healing
 from host_tools.device.messages.log_parser import UNPRINTABLE, Item, LogParser
+from host_tools.device.messages.story import is_deposed
 from host_tools.device.probe import ENTER
 from host_tools.files import append, make_folder
 from host_tools.raftlib import ROLES
@@ -207,9 +208,8 @@ class Glance:
             row.facts = {"restarts": row.all_restarts}
 
     def _depose(self, term: int) -> None:
-        """After an election, the role of an earlier leader is unknown until it reports again."""
         for row in self._rows.values():
-            if row.role == "leader" and row.facts.get("term", term) < term:
+            if is_deposed(row.role, row.facts, term):
                 row.role = ""
                 row.facts.pop("leader", None)
 

@@ -15,7 +15,7 @@ A record is a list: a letter, when (ms), and then
 
 from struct import unpack_from
 
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from raft.members import Members
 from raft.state.kv import ADD, CAS, DELETE, LOCK, PUT, UNLOCK
 from raft.state.machines import EXPIRING

@@ -3,8 +3,8 @@
 from collections import deque
 
 from host_tools.scenarios.driver import drive
+from raft.consensus.constants import LEADER
 from raft.consensus.raft import Raft
-from raft.consensus.state import LEADER
 from raft.members import founders
 from raft.storage.log import Log
 from raft.storage.store import Store

@@ -12,8 +12,8 @@ What nobody may do who wants to keep what was committed: erase the flash of a bo
 removal is committed, or give it back its place sooner than any of its datagrams is long lost.
 """
 
+from raft.consensus.constants import LEADER
 from raft.consensus.raft import Raft
-from raft.consensus.state import LEADER
 from raft.members import LEARNER, ROLES, STANDBY, Members, founders, record
 from raft.node.server import admin
 from raft.refusals import Refused

@@ -7,7 +7,7 @@ of one index and term that agree, and whose predecessors' terms agree, carry Log
 This file checks the cluster as a whole; `life.py` checks each node.
 """
 
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from raft.members import DEAD, ROLES, STANDBY, Members
 from raft.state.machines import Machines
 from raft.state.sessions import (

@@ -1,6 +1,6 @@
 """The invariants of one node, checked at every step between its start and its crash; portable."""
 
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from raft.members import Members
 from raft.wire.messages import (
     APPEND,

@@ -15,8 +15,8 @@ its members change meanwhile: see `churn.py`. For --expiry, see `expiring.py`.
 from binascii import crc32
 from heapq import heappop, heappush
 
+from raft.consensus.constants import LEADER
 from raft.consensus.non_voters import OTHERS_PACE_MS
-from raft.consensus.state import LEADER
 from raft.storage.ring import StoreError
 from raft.wire.messages import MAX_DATAGRAM
 from tests.cluster.board import US, Board

@@ -34,3 +34,13 @@ def test_only_the_listed_modules_assign_to_a_node():
 def test_only_their_own_packages_assign_to_the_owners():
     for owner, package in ("capacities", "raft/node/capacity/"), ("service", "raft/node/server/"):
         assert [file for file in assignments_to(owner) if not file.startswith(package)] == []
+
+
+def test_a_driver_assigns_only_what_the_core_allows():
+    allowed = {"admit", "uncommitted_bytes", "delay_ms", "overfull_sectors"}
+    # A client board has no core, but an object with the same name.
+    exempt = "raft/consensus/", "raft/remote/"
+
+    for owner in "core", "core.recovery":
+        for file, names in assignments_to(owner).items():
+            assert file.startswith(exempt) or names <= allowed, file

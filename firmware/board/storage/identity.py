@@ -58,9 +58,6 @@ def save_note(note: bytes) -> None:
 
 def restore_commit(node) -> None:
     """Let a node that has just been opened know the commit index that checkpoint.py has saved."""
-    core = node.core
     identity, index, term = struct.unpack_from(COMMIT_RECORD, _checkpoint())
-    # With that entry, by Log Matching, the log has all entries that were committed before it.
-    is_in_log = core.commit < index <= core.log.last and core.log.term(index) == term
-    if is_in_log and identity == node.store.identity and not core.doubt:
-        core.commit = index
+    if identity == node.store.identity:
+        node.core.restore_commit(index, term)

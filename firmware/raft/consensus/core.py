@@ -5,8 +5,9 @@ The node's own driver uses `Raft` directly, so a board spends no heap on this fi
 """
 
 from raft.consensus import guards
+from raft.consensus.constants import NOBODY
 from raft.consensus.raft import Raft
-from raft.consensus.state import NOBODY, Ready
+from raft.consensus.ready import Ready
 from raft.refusals import Busy, HandingOver, NotLeader, Refused, TooLong  # noqa: F401
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

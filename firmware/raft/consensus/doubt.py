@@ -7,7 +7,7 @@ manual/storage.md, "Why that is safe", has the argument.
 """
 
 from raft.consensus import rpc
-from raft.consensus.state import NOBODY
+from raft.consensus.constants import NOBODY
 from raft.refusals import Refused
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -32,6 +32,9 @@ class Recovery:
         self.is_new = not (core.members.ids or core.log.last or core.doubt)
         if core.commit >= core.doubt:
             core.doubt = 0
+
+    def accept_partner(self, node: int) -> None:
+        self.partner = node
 
     def has_vote(self) -> bool:
         return not self.core.doubt and not self.is_new

@@ -4,8 +4,8 @@ Only commands of client sessions are forwarded, since a session keeps a command 
 twice (dissertation 6.3).
 """
 
+from raft.consensus.constants import ENTRY_ROOM, NOBODY
 from raft.consensus.rpc import COMMAND, ENTRIES_BYTES, RESCUE
-from raft.consensus.state import ENTRY_ROOM, NOBODY
 from raft.interpreter import SMALL_HEAP
 from raft.refusals import Refused
 

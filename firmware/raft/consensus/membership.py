@@ -6,7 +6,7 @@ consensus, because any majorities of the old and the new voters overlap.
 """
 
 from raft.consensus import progress, rpc
-from raft.consensus.state import LEADER, NOBODY
+from raft.consensus.constants import LEADER, NOBODY
 from raft.members import DEAD, STANDBY, VOTER, Members
 from raft.refusals import Busy, Refused
 

@@ -70,7 +70,7 @@ class MemoryLog:
     base: the index of the snapshot that the list follows; 0 if there is none.
     last, last_term: the index and the term of the last entry; 0 if there is none.
     durable: the highest index that would survive a power cut.
-    chunks, installed, keeps: of a snapshot that is being received; see `state.Ready`.
+    chunks, installed, keeps: of a snapshot that is being received; see `ready.Ready`.
     """
 
     chunks: tuple = ()

@@ -6,9 +6,9 @@ and every heartbeat. Only MAX_PACED do so at a time, in turns from tick to tick,
 replies never crowd out those of the voters.
 """
 
+from raft.consensus.constants import OTHERS_BEATS
 from raft.consensus.progress import REPLICATE
 from raft.consensus.rpc import APPEND, COMMIT
-from raft.consensus.state import OTHERS_BEATS
 from raft.interpreter import SMALL_HEAP, WAKES_LATE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

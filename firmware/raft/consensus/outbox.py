@@ -1,7 +1,8 @@
 """Collects what a node has decided into a `Ready`, and reuses messages, which spares the heap."""
 
+from raft.consensus.constants import ENTRY_ROOM
+from raft.consensus.ready import Ready
 from raft.consensus.rpc import ENTRIES_BYTES, Message
-from raft.consensus.state import ENTRY_ROOM, Ready
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

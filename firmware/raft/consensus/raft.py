@@ -1,10 +1,10 @@
 """One Raft node: Figure 2 of the paper, except for the leader's rules, which are in leader.py.
 
 The node has no clock, socket, file or randomness of its own. A *driver* gives it time (`tick`),
-messages (`step`) and commands (`propose`), and carries out each `Ready` (state.py):
+messages (`step`) and commands (`propose`), and carries out each `Ready` (ready.py):
 
     while ready := node.ready():
-        write ready.term, ready.vote and ready.entries to stable storage
+        write ready.term, ready.vote, ready.doubt and ready.entries to stable storage
         send ready.early and ready.after
         node.advance()
     while last_applied < node.commit:  # All servers: if commitIndex > lastApplied, ...
@@ -15,13 +15,18 @@ The driver owns the state machine, and so lastApplied. raft/node/node.py is the 
 `Raft` trusts its driver, and core.py wraps it in checks. rpc.py has the messages.
 
 Whatever Figure 2 lacks is a *part* in a file of its own, which a first reading can skip: reads.py,
-membership.py, snapshots.py, transfer.py, doubt.py and forwarding.py. A part calls its node `core`.
+membership.py, snapshots.py, transfer.py, doubt.py and forwarding.py. A part calls its node `core`,
+whether that is a `Raft` or a `Core`.
+
+For a board, the linker merges the parts into `Raft` and `Leading`. The attributes that hold them,
+such as `snapshots`, are therefore reserved: no other class of the firmware may use their names.
 
 Sections are those of "In Search of an Understandable Consensus Algorithm" (Ongaro and Ousterhout,
 2014, extended version), or of Ongaro's dissertation where that is named.
 """
 
-from raft.consensus import rpc, state
+from raft.consensus import constants, rpc
+from raft.consensus.constants import CANDIDATE, FOLLOWER, LEADER, NOBODY, PRE_CANDIDATE
 from raft.consensus.doubt import Recovery
 from raft.consensus.forwarding import Forwarding
 from raft.consensus.leader import Leading
@@ -29,7 +34,6 @@ from raft.consensus.membership import Membership
 from raft.consensus.outbox import Outbox
 from raft.consensus.reads import ReadRequests
 from raft.consensus.snapshots import Snapshots
-from raft.consensus.state import CANDIDATE, FOLLOWER, LEADER, NOBODY, PRE_CANDIDATE
 from raft.consensus.transfer import handle_timeout_now
 from raft.limits import UNCOMMITTED_BYTES
 from raft.members import Members
@@ -42,6 +46,7 @@ if TYPE_CHECKING:
     from raft._hints import Buffer
     from raft.consensus.memory_log import Log, MemoryLog
     from raft.consensus.progress import Progress
+    from raft.consensus.ready import Ready
     from raft.consensus.rpc import Message
 
 
@@ -49,7 +54,8 @@ class Raft:
     """One node. `core.Core` describes the constructor's arguments."""
 
     leading_class = Leading  # Tests replace it.
-    # The driver may set these. As class attributes they take no heap until it does.
+    # The driver may set these, and no other attribute. As class attributes they take no heap until
+    # it does.
     admit: "Callable[[Buffer], None] | None" = None  # raises Refused to keep a command out
     uncommitted_bytes = UNCOMMITTED_BYTES  # the most that a leader lets wait for its commit
     delay_ms = 0  # added to the election timeout, so that other nodes campaign first
@@ -57,8 +63,8 @@ class Raft:
 
     def __init__(
         self, node: int, founders: Members, log: "Log | MemoryLog", term: int, vote: int,
-        draw: "Callable[[int, int], int]", heartbeat_ms: int = state.HEARTBEAT_MS,
-        election_ms: "tuple[int, int]" = state.ELECTION_MS, doubt: int = 0, lease: bool = False,
+        draw: "Callable[[int, int], int]", heartbeat_ms: int = constants.HEARTBEAT_MS,
+        election_ms: "tuple[int, int]" = constants.ELECTION_MS, doubt: int = 0, lease: bool = False,
         remove_dead_ms: int = 0, least_voters: int = 3,
     ) -> None:  # fmt: skip
         self.node = node
@@ -196,12 +202,16 @@ class Raft:
         """The election timeout in force. A non-voter gets fewer heartbeats, so it waits longer."""
         if self.membership.is_voter():
             return self.election_timeout + self.delay_ms
-        return self.election_timeout * state.OTHERS_BEATS
+        return self.election_timeout * constants.OTHERS_BEATS
 
     def reset_election_timer(self) -> None:
         """Random timeouts keep two candidates from splitting the vote again and again (5.2)."""
         self.election_elapsed = 0
         self.election_timeout = self.draw(self.election_low, self.election_high)
+
+    def postpone_election(self, extra_ms: int = 0) -> None:
+        """Let the same timeout start again, and last that much longer."""
+        self.election_elapsed = -extra_ms
 
     # Rules for all servers
 
@@ -292,7 +302,7 @@ class Raft:
         log = self.log
         if index <= log.last and log.term(index) == entry[0]:
             return True
-        if not log.has_room(len(entry[2]), state.FOLLOWER_RESERVE):
+        if not log.has_room(len(entry[2]), constants.FOLLOWER_RESERVE):
             return False
         # Rule 3: delete a conflicting entry and all that follow it (5.3). Only a real conflict
         # may delete anything, because a delayed message must not undo a later one.
@@ -477,7 +487,7 @@ class Raft:
             raise NotLeader("node %d is not the leader" % self.node)
         return self.leading
 
-    def ready(self) -> "state.Ready | None":
+    def ready(self) -> "Ready | None":
         """What the driver has to do now, if anything. It calls `advance` when that is done."""
         if self.leading:
             self.leading.send_round()
@@ -531,6 +541,17 @@ class Raft:
     def give_way(self) -> None:
         self.become_follower(self.term, NOBODY)
 
+    def restore_commit(self, index: int, term: int) -> None:
+        """Before the first step: the entry of that index and term was known to be committed."""
+        # With that entry, by Log Matching, the log has all entries that were committed before it.
+        is_in_log = self.commit < index <= self.log.last and self.log.term(index) == term
+        if is_in_log and not self.doubt:
+            self.commit = index
+
+    def take_alarm(self) -> "tuple[int, int] | None":
+        alarm, self.alarm = self.alarm, None
+        return alarm
+
     def submit(self, data: "Buffer") -> None:
         self.forwarding.submit(data)
 
@@ -548,7 +569,7 @@ class Raft:
         if self.is_out:
             return "out"
         has_vote = self.recovery.has_vote() and self.node in self.members.voters
-        return state.ROLES[self.role] if has_vote or self.role != FOLLOWER else "learner"
+        return constants.ROLES[self.role] if has_vote or self.role != FOLLOWER else "learner"
 
     def goal(self) -> int:
         """The index that `commit` should reach soon. It is valid only while a leader is known."""

@@ -5,8 +5,8 @@ index, the *read index*, and confirms that it still leads by a round that a majo
 The read is answered once that index is applied. Any other node asks the leader for a read index.
 """
 
+from raft.consensus.constants import NOBODY
 from raft.consensus.rpc import MAX_NUMBER, READ_ASK, READ_REPLY
-from raft.consensus.state import NOBODY
 from raft.interpreter import MAY_LEASE
 from raft.refusals import NotLeader
 

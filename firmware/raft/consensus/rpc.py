@@ -43,6 +43,7 @@ CONFIG = 2
 
 def _alias(field: str) -> int:
     # Another name for a field. The linker replaces it by the field, so it costs a board nothing.
+    # No other class of the firmware may therefore use that name, such as `nonce`.
     return property(lambda m: getattr(m, field), lambda m, value: setattr(m, field, value))  # type: ignore[return-value]
 
 

@@ -9,7 +9,7 @@ had reserved for a snapshot of its own, and which the leader's may use instead.
 """
 
 from raft.consensus import progress, rpc
-from raft.consensus.state import FOLLOWER_RESERVE
+from raft.consensus.constants import FOLLOWER_RESERVE
 from raft.interpreter import SMALL_HEAP
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

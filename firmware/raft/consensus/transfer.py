@@ -5,8 +5,8 @@ the dissertation's TimeoutNow. The target then campaigns at once, and is granted
 voters have a leader.
 """
 
+from raft.consensus.constants import CANDIDATE, NOBODY
 from raft.consensus.rpc import MAX_DATA, TRANSFER
-from raft.consensus.state import CANDIDATE, NOBODY
 from raft.refusals import Busy, Refused
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

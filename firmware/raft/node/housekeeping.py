@@ -96,7 +96,7 @@ class Housekeeping(Pacing):
         """The log is full: finish the snapshot before elections use up the rest of the ring."""
         for _ in range(HURRIED_SLICES):
             if self.compaction.step(self.applied) or not self._pause_ms():
-                self.core.election_elapsed = 0
+                self.core.postpone_election()
 
     def greet(self):
         """Ask other nodes who and where they are, if it is time to. Keeps `stale_ms` up to date."""

@@ -33,8 +33,8 @@ from raft.wire.messages import APPEND, EMPTY_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
+    from raft.consensus.ready import Ready
     from raft.consensus.rpc import Message
-    from raft.consensus.state import Ready
 
 MAX_BURST = 16  # datagrams taken in before anything else has its turn
 APPLY_BURST = 16  # entries applied before anything else has its turn

@@ -1,8 +1,8 @@
 """Builds a node's parts from its configuration, and connects them."""
 
 from raft import interpreter, version
+from raft.consensus.constants import ELECTION_MS, HEARTBEAT_MS
 from raft.consensus.raft import Raft
-from raft.consensus.state import ELECTION_MS, HEARTBEAT_MS
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, ticks_ms
 from raft.limits import SHORT_BYTES, SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
 from raft.loader import BEFORE_FOUNDING, end_stage

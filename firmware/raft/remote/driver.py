@@ -3,7 +3,7 @@
 import asyncio
 
 from raft import interpreter, requests
-from raft.consensus.state import FOLLOWER
+from raft.consensus.constants import FOLLOWER
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.loader import unload_idle
 from raft.node.events import Events

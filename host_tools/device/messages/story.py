@@ -7,9 +7,9 @@ one. A line therefore waits a moment for its cause, and the lines of one port ke
 import math
 import time
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from host_tools.device.messages.event_words import sentence
 from host_tools.device.messages.log_parser import Item
@@ -18,6 +18,14 @@ HOLD_S = 1.0  # the longest wait, since the cause may be on a board that isn't w
 MAX_CAMPAIGNS = 256  # that are remembered
 STEPS = "precandidate", "candidate", "voted", "vote_refused", "leader", "follower"
 EVENTS = (*STEPS, "no_winner")  # all that a node reports of elections
+
+
+def is_deposed(role: str, fields: Mapping[str, Any], term: int) -> bool:
+    """Whether a node has last reported to lead, before the election of that term.
+
+    Its role is then unknown until it reports again.
+    """
+    return role == "leader" and fields.get("term", term) < term
 
 
 class Waiting(NamedTuple):

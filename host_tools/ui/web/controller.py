@@ -12,7 +12,7 @@ from host_tools.client.reports.status import Members, Status, parsed
 from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.device.messages import event_words
 from host_tools.device.messages.log_parser import Event, Item, item_of, parse
-from host_tools.device.messages.story import EVENTS
+from host_tools.device.messages.story import EVENTS, is_deposed
 from host_tools.local.twin import Twin
 from host_tools.ops.backup.internal_keys import readable
 from host_tools.text import link as link_of
@@ -263,10 +263,9 @@ class Stage:
             self._depose(known["term"])
 
     def _depose(self, term: int) -> None:
-        """After an election, the role of an earlier leader is unknown until it reports again."""
         for node in self._reported:
             facts = self.facts[node]
-            if facts.get("role") == "leader" and facts["term"] < term:
+            if is_deposed(facts.get("role", ""), facts, term):
                 facts |= NO_ROLE
                 self.tell(["s", node, NO_ROLE])
 

@@ -11,7 +11,7 @@ from functools import cache, partial
 from heapq import heappop, heappush
 
 from host_tools.scenarios.driver import drive
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from raft.members import founders
 from raft.storage.log import Log
 from raft.storage.store import Store

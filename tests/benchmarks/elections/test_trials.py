@@ -4,7 +4,7 @@ import statistics
 
 import pytest
 
-from raft.consensus.state import LEADER, PRE_CANDIDATE
+from raft.consensus.constants import LEADER, PRE_CANDIDATE
 from raft.wire.messages import APPEND, Message
 from tests.benchmarks.elections.__main__ import broken, claims, figures_of
 from tests.benchmarks.elections.cluster import COUNT, FOUNDED_TERM, Cluster

@@ -12,7 +12,7 @@ import json
 import struct
 import time
 
-from raft.consensus.state import ENTRY_ROOM, LEADER
+from raft.consensus.constants import ENTRY_ROOM, LEADER
 from raft.node.events import Events
 from raft.node.node import Node
 from raft.storage.sector import SECTOR_BYTES

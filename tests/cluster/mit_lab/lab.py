@@ -15,7 +15,7 @@ differs:
 import sys
 
 from raft import requests
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from raft.refusals import Refused
 from raft.state import sessions
 from raft.wire.messages import (

@@ -4,7 +4,7 @@ It stands in for `store.Store` in the search; that the store keeps this promise 
 `tests/firmware/storage/`.
 """
 
-from raft.consensus.state import Ready
+from raft.consensus.ready import Ready
 from raft.storage.ring import Snapshot
 from raft.wire.messages import CONFIG
 

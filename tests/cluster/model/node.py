@@ -19,17 +19,17 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from host_tools.scenarios.driver import drive
-from raft.consensus.progress import Progress
-from raft.consensus.raft import Raft
-from raft.consensus.state import (
+from raft.consensus.constants import (
     CANDIDATE,
     ELECTION_MS,
     HEARTBEAT_MS,
     LEADER,
     NOBODY,
     PRE_CANDIDATE,
-    Ready,
 )
+from raft.consensus.progress import Progress
+from raft.consensus.raft import Raft
+from raft.consensus.ready import Ready
 from raft.members import founders
 from raft.refusals import Refused
 from raft.storage.log import Log

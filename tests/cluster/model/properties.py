@@ -6,7 +6,7 @@ Leader Append-Only, and what one node alone can do wrong, is looked at in `node.
 import functools
 from dataclasses import replace
 
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from tests.cluster.model.bounds import Past
 from tests.cluster.model.disk import Entry
 from tests.cluster.model.node import Value

@@ -13,8 +13,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
+from raft.consensus.constants import LEADER, PRE_CANDIDATE
 from raft.consensus.raft import Raft
-from raft.consensus.state import LEADER, PRE_CANDIDATE
 from raft.wire.messages import PRE_VOTE
 from tests.cluster.model.bounds import Bounds, Past
 from tests.cluster.model.node import (

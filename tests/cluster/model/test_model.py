@@ -2,8 +2,8 @@
 
 import pytest
 
+from raft.consensus.constants import LEADER
 from raft.consensus.raft import Raft
-from raft.consensus.state import LEADER
 from raft.wire.messages import COMMAND, VOTE
 from tests.cluster.model.bounds import Bounds, Past
 from tests.cluster.model.disk import Disk, Entry

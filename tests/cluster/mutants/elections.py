@@ -1,7 +1,7 @@
 """Mistakes in who votes for whom, and who is elected by that."""
 
+from raft.consensus.constants import CANDIDATE, FOLLOWER, NOBODY
 from raft.consensus.raft import Raft
-from raft.consensus.state import CANDIDATE, FOLLOWER, NOBODY
 from raft.wire.messages import PRE_VOTE_REPLY, VOTE_REPLY, Message
 from tests.cluster.mutants.mutant import Mutant
 

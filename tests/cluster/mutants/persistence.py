@@ -2,11 +2,12 @@
 
 from typing import Any
 
+from raft.consensus.constants import NOBODY
 from raft.consensus.doubt import Recovery
 from raft.consensus.leader import Leading
 from raft.consensus.progress import Progress
 from raft.consensus.raft import Raft
-from raft.consensus.state import NOBODY, Ready
+from raft.consensus.ready import Ready
 from raft.storage.store import Store
 from raft.wire.messages import (
     APPEND,

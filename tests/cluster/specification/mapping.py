@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from raft.consensus.state import CANDIDATE, LEADER
+from raft.consensus.constants import CANDIDATE, LEADER
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,

@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.local.launcher import CPYTHON, MICROPYTHON
-from raft.consensus.state import FOLLOWER
+from raft.consensus.constants import FOLLOWER
 from raft.wire.messages import APPEND, APPEND_REPLY, DOUBT_REPLY
 from tests.cluster.churn import ChurnWorld
 from tests.cluster.mutants.named import mistake

@@ -25,7 +25,7 @@ An entry is its term, kind, the checksum of its data, and of a configuration its
 
 from typing import Any, NamedTuple
 
-from raft.consensus.state import ROLES
+from raft.consensus.constants import ROLES
 from tests.cluster.datagrams import KINDS
 
 

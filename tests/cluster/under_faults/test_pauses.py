@@ -7,7 +7,7 @@ what came after a long pause for something from before.
 import pytest
 
 from raft import requests
-from raft.consensus.state import FOLLOWER, LEADER
+from raft.consensus.constants import FOLLOWER, LEADER
 from raft.wire.messages import APPEND, APPEND_REPLY, OK, PRE_VOTE, READ
 from tests.firmware.consensus.nodes import GRANTED, LOW_MS, letter, message
 from tests.support.portable.target import TERM, FakeSocket, Target

@@ -8,7 +8,7 @@ machine = stand_in("machine")
 stand_in("neopixel")
 
 from board import led as leds  # noqa: E402
-from raft.consensus.state import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, ROLES  # noqa: E402
+from raft.consensus.constants import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, ROLES  # noqa: E402
 
 PIN = 2
 STATES = (

@@ -7,7 +7,7 @@ from binascii import crc32
 
 from host_tools.scenarios.scenario import Scenario
 from host_tools.scenarios.server import Server
-from raft.consensus.state import CANDIDATE, ELECTION_MS, LEADER, PRE_CANDIDATE
+from raft.consensus.constants import CANDIDATE, ELECTION_MS, LEADER, PRE_CANDIDATE
 from raft.limits import CACHED_BYTES
 from raft.storage.store import Store
 from raft.wire.messages import (

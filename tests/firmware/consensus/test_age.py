@@ -1,7 +1,7 @@
 """How old a node's own copy may be: for how long there may be commits that it doesn't know of."""
 
 from host_tools.scenarios.scenario import STEP_MS
-from raft.consensus.state import ELECTION_MS, HEARTBEAT_MS, LEADER
+from raft.consensus.constants import ELECTION_MS, HEARTBEAT_MS, LEADER
 from raft.wire.messages import APPEND, APPEND_REPLY, MAX_NUMBER, SNAPSHOT
 from tests.firmware.consensus.nodes import (
     HIGH_MS,

@@ -1,6 +1,6 @@
 """Figure 2, AppendEntries RPC, receiver implementation: its five rules."""
 
-from raft.consensus.state import FOLLOWER, NOBODY
+from raft.consensus.constants import FOLLOWER, NOBODY
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, COMMIT
 from tests.firmware.consensus.nodes import Member, entries
 

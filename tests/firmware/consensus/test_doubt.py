@@ -5,7 +5,7 @@ Its answers count for nothing until it is known to hold all that it can have ack
 
 from host_tools.scenarios.entries import snapshot_of
 from host_tools.scenarios.scenario import Scenario
-from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY
+from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY
 from raft.storage.store import Store
 from raft.wire.messages import (
     APPEND,

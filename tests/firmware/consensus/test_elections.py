@@ -1,6 +1,6 @@
 """Elections over datagrams: pre-vote, the leader's lease, check-quorum, timeouts, repetition."""
 
-from raft.consensus.state import (
+from raft.consensus.constants import (
     CANDIDATE,
     FOLLOWER,
     HEARTBEAT_MS,

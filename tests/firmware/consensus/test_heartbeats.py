@@ -1,6 +1,6 @@
 """When a leader sends a heartbeat, and what stands for one."""
 
-from raft.consensus.state import HEARTBEAT_MS
+from raft.consensus.constants import HEARTBEAT_MS
 from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND, TRANSFER
 from tests.firmware.consensus.nodes import settled_leader
 

@@ -1,8 +1,8 @@
 """Reads by lease (dissertation 6.4.1), and reads at followers: nothing old is ever confirmed."""
 
 from host_tools.scenarios.scenario import Scenario
+from raft.consensus.constants import HEARTBEAT_MS, LEADER
 from raft.consensus.reads import LEASE
-from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.members import LEARNER, record
 from raft.wire.messages import (
     APPEND,

@@ -1,9 +1,9 @@
 """Configurations, and how a leader changes from one to the next."""
 
+from raft.consensus.constants import HEARTBEAT_MS, OTHERS_BEATS
 from raft.consensus.core import Busy, NotLeader, Refused
 from raft.consensus.non_voters import MAX_PACED, OTHERS_AT_ONCE
 from raft.consensus.progress import Progress
-from raft.consensus.state import HEARTBEAT_MS, OTHERS_BEATS
 from raft.members import (
     DEAD,
     LEARNER,

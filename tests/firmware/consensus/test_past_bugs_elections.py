@@ -1,7 +1,14 @@
 """Bugs that other projects had: elections."""
 
 from host_tools.scenarios.scenario import Scenario
-from raft.consensus.state import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY, PRE_CANDIDATE
+from raft.consensus.constants import (
+    CANDIDATE,
+    FOLLOWER,
+    HEARTBEAT_MS,
+    LEADER,
+    NOBODY,
+    PRE_CANDIDATE,
+)
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,

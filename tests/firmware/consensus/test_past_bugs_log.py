@@ -1,7 +1,7 @@
 """Bugs that other projects had: the log, and what counts as committed."""
 
 from host_tools.scenarios.scenario import Scenario
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, COMMAND, COMMIT, PRE_VOTE, VOTE
 from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Member, entries
 

@@ -2,9 +2,9 @@
 
 from host_tools.scenarios.entries import snapshot_of
 from host_tools.scenarios.scenario import Scenario
+from raft.consensus.constants import HEARTBEAT_MS, LEADER, NOBODY
 from raft.consensus.core import Busy
 from raft.consensus.membership import STEADY
-from raft.consensus.state import HEARTBEAT_MS, LEADER, NOBODY
 from raft.members import LEARNER, STANDBY, VOTER, Members, founders, record
 from raft.wire.messages import (
     APPEND,

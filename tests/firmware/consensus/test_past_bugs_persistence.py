@@ -1,6 +1,6 @@
 """Bugs that other projects had: what has to be in flash, and when."""
 
-from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY
+from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY
 from raft.storage.ring import StoreFull
 from raft.storage.sector import RECORD_BYTES
 from raft.wire.messages import (

@@ -1,7 +1,7 @@
 """Bugs that other projects had: reads that return what is no longer true."""
 
+from raft.consensus.constants import HEARTBEAT_MS, LEADER
 from raft.consensus.core import NotLeader
-from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, READ_REPLY
 from tests.firmware.consensus.nodes import HIGH_MS, Member, group_of, settled_leader
 from tests.support.portable.asserts import raises

@@ -1,8 +1,8 @@
 """Bugs that other projects had: snapshots."""
 
 from host_tools.scenarios.entries import snapshot_of
+from raft.consensus.constants import HEARTBEAT_MS, LEADER
 from raft.consensus.progress import REPLICATE
-from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.state.sessions import OPEN, Sessions, command, entry
 from raft.storage.ring import Compacted
 from raft.wire.messages import (

@@ -1,9 +1,9 @@
 """Replication over datagrams: batches, flow control, losses, fast back-up, news of commits."""
 
 from host_tools.scenarios.scenario import Scenario
+from raft.consensus.constants import HEARTBEAT_MS
 from raft.consensus.notices import NEWS_MS, STREAM
 from raft.consensus.progress import MAX_IN_FLIGHT, PROBE, REPLICATE
-from raft.consensus.state import HEARTBEAT_MS
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,

@@ -1,6 +1,6 @@
 """Figure 2, RequestVote RPC, receiver implementation: its two rules."""
 
-from raft.consensus.state import NOBODY
+from raft.consensus.constants import NOBODY
 from raft.wire.messages import APPEND, PRE_VOTE, VOTE, VOTE_REPLY, Message
 from tests.firmware.consensus.nodes import HIGH_MS, Member
 

@@ -1,7 +1,14 @@
 """Figure 2, state and rules for servers: all servers, followers, candidates, leaders."""
 
 from host_tools.scenarios.scenario import Scenario
-from raft.consensus.state import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY, PRE_CANDIDATE
+from raft.consensus.constants import (
+    CANDIDATE,
+    FOLLOWER,
+    HEARTBEAT_MS,
+    LEADER,
+    NOBODY,
+    PRE_CANDIDATE,
+)
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,

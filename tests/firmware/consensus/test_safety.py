@@ -4,7 +4,7 @@ Each by the scenario that it is about, and in a storm of random events.
 """
 
 from host_tools.scenarios.scenario import Scenario
-from raft.consensus.state import CANDIDATE, LEADER
+from raft.consensus.constants import CANDIDATE, LEADER
 from raft.wire.messages import APPEND, COMMAND, PRE_VOTE_REPLY, VOTE
 from tests.firmware.consensus.nodes import GRANTED, Member, entries, group_of
 from tests.firmware.consensus.storm import Storm

@@ -2,8 +2,8 @@
 
 from host_tools.scenarios.entries import snapshot_of
 from host_tools.scenarios.scenario import Scenario
+from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.consensus.progress import REPLICATE, WINDOW_BYTES
-from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.storage.sector import RECORD_BYTES
 from raft.wire.messages import APPEND, APPEND_REJECT, MAX_PIECE, SNAPSHOT, Message
 from tests.firmware.consensus.nodes import (

@@ -1,7 +1,7 @@
 """A follower alone that gets a snapshot: what it keeps, makes durable and answers (figure 13)."""
 
 from host_tools.scenarios.entries import snapshot_of
-from raft.consensus.state import FOLLOWER, LEADER
+from raft.consensus.constants import FOLLOWER, LEADER
 from raft.storage.compaction import Compaction
 from raft.storage.sector import RECORD_BYTES
 from raft.storage.store import Store

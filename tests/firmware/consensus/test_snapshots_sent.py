@@ -1,8 +1,8 @@
 """A leader alone that sends a snapshot: which pieces leave, and when."""
 
+from raft.consensus.constants import HEARTBEAT_MS
 from raft.consensus.progress import REPLICATE, WINDOW_BYTES
 from raft.consensus.progress import SNAPSHOT as SENDING_SNAPSHOT
-from raft.consensus.state import HEARTBEAT_MS
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,

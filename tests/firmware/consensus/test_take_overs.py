@@ -1,7 +1,7 @@
 """What a new leader does that knows less, or more, than its followers: each of the take-overs."""
 
 from host_tools.scenarios.scenario import Scenario
-from raft.consensus.state import HEARTBEAT_MS, LEADER
+from raft.consensus.constants import HEARTBEAT_MS, LEADER
 from raft.members import founders
 from raft.state.sessions import OPEN, Sessions, command, entry
 from raft.wire.messages import (

@@ -1,8 +1,8 @@
 """Leadership is handed over (dissertation 3.10): when asked for, and to whoever should lead."""
 
+from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.consensus.core import Busy, HandingOver, Refused
 from raft.consensus.membership import STEADY
-from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.members import LEARNER, VOTER, Members, record
 from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND, TRANSFER, VOTE, VOTE_REPLY, Message
 from tests.firmware.consensus.nodes import (

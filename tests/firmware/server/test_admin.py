@@ -1,7 +1,7 @@
 """Orders of clients: changes of members and leader."""
 
+from raft.consensus.constants import HEARTBEAT_MS, LEADER, OTHERS_BEATS
 from raft.consensus.core import Busy, NotLeader, Refused
-from raft.consensus.state import HEARTBEAT_MS, LEADER, OTHERS_BEATS
 from raft.members import LEARNER, MAX_MEMBERS, STANDBY, VOTER, founders, record
 from raft.node.capacity.table import announcement
 from raft.node.server.admin import (

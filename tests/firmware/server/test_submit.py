@@ -1,7 +1,7 @@
 """Commands and reads that a node's own program asks for: by messages that every version knows."""
 
 from raft import requests
-from raft.consensus.state import HEARTBEAT_MS
+from raft.consensus.constants import HEARTBEAT_MS
 from raft.state.sessions import OPEN, command, entry, restamped
 from raft.wire import messages
 from raft.wire.messages import APPEND, COMMAND, RESCUE

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from raft import loader, requests
-from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER
+from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.limits import BESIDE_STATUS_BYTES, MAX_WAITING, RESUME_STATUS_BYTES
 from raft.node import node as driver
 from raft.node.report import page_reply, status

@@ -16,7 +16,7 @@ import sys
 from hashlib import sha256
 
 from raft import requests
-from raft.consensus.state import CANDIDATE, FOLLOWER, LEADER
+from raft.consensus.constants import CANDIDATE, FOLLOWER, LEADER
 from raft.node.events import Events
 from raft.node.founding.claims import VOTING
 from raft.node.node import Node

@@ -1,6 +1,6 @@
 """Heartbeats that say nothing new: answered in the bytes that they came in (node.py)."""
 
-from raft.consensus.state import FOLLOWER
+from raft.consensus.constants import FOLLOWER
 from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND
 from tests.firmware.consensus.nodes import letter, message
 from tests.support.portable.target import TERM, Target

@@ -1,7 +1,7 @@
 """Nodes learn by hellos who is there, and where; portable."""
 
 from raft import interpreter
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from raft.members import LEARNER, VOTER, Members, record
 from raft.node.node import Node
 from raft.wire import handshake

@@ -14,7 +14,7 @@ from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
 from raft import requests as encode
-from raft.consensus.state import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER
+from raft.consensus.constants import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.node.server.service import MAX_REQUEST
 from raft.state import sessions
 from raft.wire.access import ADMIN as ADMIN_ROLE

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from raft import requests as encode
-from raft.consensus.state import CANDIDATE, FOLLOWER, LEADER
+from raft.consensus.constants import CANDIDATE, FOLLOWER, LEADER
 from raft.members import DEAD, LEARNER, STANDBY, VOTER, record
 from raft.state import sessions
 from raft.wire.messages import (

@@ -2,7 +2,7 @@
 
 from raft import members as configurations
 from raft import requests
-from raft.consensus.state import FOLLOWER, LEADER
+from raft.consensus.constants import FOLLOWER, LEADER
 from raft.interpreter import draw
 from raft.state import sessions
 from raft.wire import access, messages

@@ -5,7 +5,7 @@ import struct
 import pytest
 
 from raft import requests
-from raft.consensus.state import FOLLOWER, LEADER
+from raft.consensus.constants import FOLLOWER, LEADER
 from raft.node.server.service import MAX_WAITING_BYTES
 from raft.wire.messages import (
     ANY,

@@ -1,6 +1,6 @@
 """The node with the longest status there can be; portable."""
 
-from raft.consensus.state import CANDIDATE
+from raft.consensus.constants import CANDIDATE
 from raft.members import MAX_MEMBERS
 from raft.node.events import Events
 from raft.node.node import Node

@@ -1,7 +1,7 @@
 """A node that is its own cluster, and takes commands as fast as they come; portable."""
 
 from raft import requests
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from raft.node.node import Node
 from raft.state import sessions
 from raft.storage.sector import SECTOR_BYTES

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
-from raft.consensus.state import FOLLOWER, LEADER
+from raft.consensus.constants import FOLLOWER, LEADER
 from raft.node.events import Events
 from raft.node.node import Node
 from raft.wire.messages import (

@@ -37,7 +37,7 @@ def admit_claim(node: "FoundingNode", peer: int, claim: bytes) -> bool:
         note_present(node, own, peer, theirs)
         _check_age(node, peer, theirs)
         if node.core.doubt and _is_partner(node, peer, theirs):
-            node.core.recovery.partner = peer
+            node.core.recovery.accept_partner(peer)
     will_adopt = theirs.id in (UNMARKED, own.former) and has_joined(node, own, peer)
     is_foreign = theirs.stage >= WRITTEN and not (is_same or will_adopt)
     note_foreign(node, peer, theirs.stage if is_foreign else 0)

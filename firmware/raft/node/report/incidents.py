@@ -14,8 +14,7 @@ def tell(node, core, are_members_new, is_out_new):
         node.events("out", index=core.members_index)
         node.service.on_removed()
     if core.alarm:
-        peer, claims = core.alarm
-        core.alarm = None
+        peer, claims = core.take_alarm()
         node.events("alarm", peer=peer, claims=claims, last=core.log.last)
 
 

@@ -12,8 +12,8 @@ A board adds these fields to the event `stat`:
 """
 
 from raft import interpreter
+from raft.consensus.constants import CANDIDATE, LEADER, PRE_CANDIDATE, ROLES
 from raft.consensus.rpc import VOTE
-from raft.consensus.state import CANDIDATE, LEADER, PRE_CANDIDATE, ROLES
 from raft.interpreter import HAS_PSRAM
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

@@ -14,7 +14,7 @@ are computed in steps over several turns of the event loop, so that heartbeats s
 
 import struct
 
-from raft.consensus.state import LEADER
+from raft.consensus.constants import LEADER
 from raft.interpreter import (
     HAS_PSRAM,
     SMALL_HEAP,

@@ -20,5 +20,5 @@ def give_way(node) -> None:
         return  # ever more seldom: the followers may be the cause, and elections fill their logs
     else:
         core.give_way()  # no transfer: a successor would first need the entries that don't arrive
-        core.election_elapsed = -2 * core.election_high  # The others campaign first.
+        core.postpone_election(2 * core.election_high)  # The others campaign first.
     node.events("stuck", cause=cause)
