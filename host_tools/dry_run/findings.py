@@ -20,7 +20,7 @@ from host_tools.simulation.loop import Halt
 from host_tools.testing.findings import APP_FOLDER, FLOAT, UNAWAITED
 from host_tools.testing.journal import printable
 from host_tools.testing.probe import Probe
-from host_tools.testing.simulate.sources import Sources
+from host_tools.testing.sources import Sources
 from host_tools.toolchain.analysis.expressions import last_name
 from host_tools.virtual.hardware.circuit import NotImitated
 

@@ -24,7 +24,7 @@ from host_tools.dry_run.surroundings import Surroundings
 from host_tools.simulation import Simulation, kinds
 from host_tools.simulation.boot import Boot
 from host_tools.testing.clocks import Clocks, to_utc
-from host_tools.testing.simulate.sources import Sources
+from host_tools.testing.sources import Sources
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import conflicts
 from host_tools.toolchain.apps import sharing

@@ -18,7 +18,7 @@ from host_tools.testing.findings import LOST, OVERLAP, RESET, STUCK, TRACEBACK, 
 from host_tools.testing.journal import SHOWN_CHARACTERS, Entry, Journal, printable
 from host_tools.testing.probe import Probe
 from host_tools.testing.runs import Function, Runs
-from host_tools.testing.simulate.sources import Place, Sources, shown
+from host_tools.testing.sources import Place, Sources, shown
 from host_tools.text import listed
 
 MAX_FINDINGS = 100

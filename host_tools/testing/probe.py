@@ -13,7 +13,7 @@ from host_tools.simulation.boot import Boot
 from host_tools.simulation.instrument import CAUGHT, LINE, NUMBER, RESULT, TURN
 from host_tools.testing import floats
 from host_tools.testing.findings import CPYTHON, FLOAT, UNAWAITED
-from host_tools.testing.simulate.sources import Place, Sources
+from host_tools.testing.sources import Place, Sources
 from host_tools.virtual.hardware.circuit import NotImitated
 
 SETTLE_S = 0.1  # within which a coroutine normally starts, and a failed task's waiter wakes

@@ -25,8 +25,8 @@ from tests.support.pool import processes
 
 RAFT = Path(__file__).parents[2] / "firmware/raft"
 MODULES = (
-    "core", "state", "election", "follower", "leader", "reads", "replication", "reconfig",
-    "upkeep", "progress", "members", "log",
+    "raft", "leader", "check_quorum", "doubt", "forwarding", "membership", "non_voters", "outbox",
+    "progress", "reads", "snapshots", "transfer", "members", "log",
 )  # fmt: skip
 MIN_PERCENT = 90  # of all branches, with the default seeds
 

@@ -62,7 +62,7 @@ class DeskNode(Node):
     async def serve(self):
         process.chip().on_address = self._move  # type: ignore[assignment, method-assign]
         if not SMALL_HEAP:
-            self.core.log.ram_bytes = LOG_RAM_BYTES
+            self.core.log.ram_bytes = LOG_RAM_BYTES  # type: ignore[attr-defined]
             self.apply_burst, self.apply_bytes = APPLY_BURST, APPLY_BYTES
         helpers = [asyncio.create_task(task()) for task in (self._leave_when_told, self._watch)]
         if self.share_clock:

@@ -6,8 +6,8 @@ from typing import Any
 from host_tools.testing.journal import printable
 from host_tools.testing.runs import RESULTS
 from host_tools.testing.simulate.outputs import Output, Usage
-from host_tools.testing.simulate.sources import never_ran
 from host_tools.testing.simulate.summary import Summary
+from host_tools.testing.sources import never_ran
 from host_tools.text import duration
 
 FIGURES = "on_s", "starts", "longest_s"

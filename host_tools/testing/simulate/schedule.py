@@ -20,7 +20,7 @@ from host_tools.testing.simulate.inputs import Inputs
 from host_tools.testing.simulate.jobs import Jobs
 from host_tools.testing.simulate.outputs import Output, Outputs, Usage
 from host_tools.testing.simulate.proofs import Proofs
-from host_tools.testing.simulate.sources import Place
+from host_tools.testing.sources import Place
 
 CALM_S = 5, 30  # before each fault
 BRIEF_S, LONG_S = (0.2, 15), (15, 120)  # that a fault lasts

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from host_tools.testing.findings import Finding
 from host_tools.testing.simulate.outputs import Output, Usage
 from host_tools.testing.simulate.schedule import Outcome
-from host_tools.testing.simulate.sources import Place
+from host_tools.testing.sources import Place
 
 LONGER_S = 10  # beyond twice its usual time, for which faults may keep a load on
 

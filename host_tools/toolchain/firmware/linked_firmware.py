@@ -17,8 +17,8 @@ from host_tools.toolchain.firmware.core_layout import CORE_LAYOUT
 from host_tools.toolchain.firmware.features import CLOCK, COUNTING_PARTS, PARTS, Features
 from host_tools.toolchain.firmware.module_names import file_of, flat
 from host_tools.toolchain.firmware.namesakes import NAMESAKES
-from host_tools.toolchain.linker.analyses.references import OUTSIDE
 from host_tools.toolchain.linker.origins import Origin, definitions
+from host_tools.toolchain.linker.passes.references import OUTSIDE
 from host_tools.toolchain.mpy import peephole, qstr_order
 from host_tools.toolchain.mpy.bytecode import SHORT, Module, apart
 from host_tools.toolchain.mpy.compiler import compiled, names_of

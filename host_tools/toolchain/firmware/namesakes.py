@@ -3,7 +3,7 @@
 Without its entry here, a member would stay in the heap of apps that don't use it.
 """
 
-from host_tools.toolchain.linker.analyses.references import ASSIGNED, NOT_AWAITED, Namesakes
+from host_tools.toolchain.linker.passes.references import ASSIGNED, NOT_AWAITED, Namesakes
 
 NAMESAKES: Namesakes = {
     "raft.program:Node.machine": ("sessions",),

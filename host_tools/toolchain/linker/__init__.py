@@ -59,9 +59,6 @@ from functools import cache
 from pathlib import Path
 
 from host_tools.toolchain.linker import emit, lost_members, origins, verify
-from host_tools.toolchain.linker.analyses import shared_names
-from host_tools.toolchain.linker.analyses.externals import Outside, export
-from host_tools.toolchain.linker.analyses.references import Namesakes
 from host_tools.toolchain.linker.origins import Origin
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.passes import (
@@ -69,7 +66,6 @@ from host_tools.toolchain.linker.passes import (
     comprehensions,
     constants,
     dead_code,
-    defaults,
     devirtualize,
     direct_imports,
     embed,
@@ -77,17 +73,23 @@ from host_tools.toolchain.linker.passes import (
     error_texts,
     fixed_attributes,
     flatten,
-    inline,
-    inline_expr,
-    inline_small,
     loop_imports,
     overlays,
     private_names,
-    relocate,
+    shared_names,
     slots,
+)
+from host_tools.toolchain.linker.passes.calls import (
+    defaults,
+    inline,
+    inline_expr,
+    inline_small,
+    relocate,
     tail_calls,
 )
+from host_tools.toolchain.linker.passes.externals import Outside, export
 from host_tools.toolchain.linker.passes.mangle import Names, kept_attributes, without_keywords
+from host_tools.toolchain.linker.passes.references import Namesakes
 from host_tools.toolchain.linker.program import Program
 
 __all__ = ["Layout", "LinkError", "Linked", "Outside", "firmware_names", "link"]

@@ -4,9 +4,9 @@ import ast
 import builtins
 from collections.abc import Container, Iterator, Mapping
 
-from host_tools.toolchain.linker.analyses.references import Namesakes, References, last_name
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.passes import private_names
+from host_tools.toolchain.linker.passes.references import Namesakes, References, last_name
 from host_tools.toolchain.linker.program import Module, Program
 from host_tools.toolchain.linker.scopes import Function
 

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from host_tools.toolchain import linker
-from host_tools.toolchain.linker.analyses.references import ASSIGNED, NOT_AWAITED
 from host_tools.toolchain.linker.passes import comprehensions
+from host_tools.toolchain.linker.passes.references import ASSIGNED, NOT_AWAITED
 from host_tools.toolchain.linker.program import Program
 
 THINGS = """

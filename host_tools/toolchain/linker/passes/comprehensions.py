@@ -8,7 +8,7 @@ import copy
 from collections.abc import Iterator
 
 from host_tools.toolchain.linker.eval_order import first
-from host_tools.toolchain.linker.passes.inline import Replacer
+from host_tools.toolchain.linker.passes.calls.inline import Replacer
 from host_tools.toolchain.linker.passes.slots import new_names, replace
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.returns import bodies

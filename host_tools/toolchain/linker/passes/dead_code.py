@@ -5,7 +5,7 @@ import builtins
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 
-from host_tools.toolchain.linker.analyses.references import (
+from host_tools.toolchain.linker.passes.references import (
     ASSIGNED,
     OUTSIDE,
     Namesakes,

@@ -16,7 +16,7 @@ from collections.abc import Collection, Mapping
 
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.passes import private_names
-from host_tools.toolchain.linker.passes.inline import Replacer
+from host_tools.toolchain.linker.passes.calls.inline import Replacer
 from host_tools.toolchain.linker.passes.slots import variables
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.traversal import Transformer, walk

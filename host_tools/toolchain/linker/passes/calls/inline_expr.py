@@ -16,7 +16,7 @@ from host_tools.toolchain.linker.candidates import (
     is_fixed,
     name_of,
 )
-from host_tools.toolchain.linker.passes.inline import Replacer
+from host_tools.toolchain.linker.passes.calls.inline import Replacer
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Comprehension
 from host_tools.toolchain.linker.traversal import Transformer, clone, walk

@@ -7,8 +7,9 @@ import copy
 from collections.abc import Container
 
 from host_tools.toolchain.linker.candidates import candidates, given
-from host_tools.toolchain.linker.passes import relocate, slots
-from host_tools.toolchain.linker.passes.inline_small import callers_by_name
+from host_tools.toolchain.linker.passes import slots
+from host_tools.toolchain.linker.passes.calls import relocate
+from host_tools.toolchain.linker.passes.calls.inline_small import callers_by_name
 from host_tools.toolchain.linker.program import Program
 
 

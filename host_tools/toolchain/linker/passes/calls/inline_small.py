@@ -10,9 +10,10 @@ from collections.abc import Container, Iterable, Iterator
 from typing import NamedTuple
 
 from host_tools.toolchain.linker.candidates import IMMOVABLE, Candidate, callees, candidates
-from host_tools.toolchain.linker.passes import relocate, slots
-from host_tools.toolchain.linker.passes.inline import Inliner
-from host_tools.toolchain.linker.passes.inline_expr import code_bytes
+from host_tools.toolchain.linker.passes import slots
+from host_tools.toolchain.linker.passes.calls import relocate
+from host_tools.toolchain.linker.passes.calls.inline import Inliner
+from host_tools.toolchain.linker.passes.calls.inline_expr import code_bytes
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.returns import bodies
 from host_tools.toolchain.linker.scopes import Function

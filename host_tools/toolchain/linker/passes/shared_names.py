@@ -9,8 +9,8 @@ import ast
 from collections import defaultdict
 from collections.abc import Container
 
-from host_tools.toolchain.linker.analyses.points_to import OTHER, Flow
 from host_tools.toolchain.linker.passes import private_names
+from host_tools.toolchain.linker.passes.points_to import OTHER, Flow
 from host_tools.toolchain.linker.program import Program
 
 

@@ -1,0 +1,1 @@
+"""The passes that bring a function to its callers, or shorten its calls."""
