@@ -56,6 +56,7 @@ LOG_ANSWER_BYTES = 240 if SMALL_HEAP else 1024
 SHORT_BYTES = 5500  # with less, clients' code is evicted, and then their channels
 SNAPSHOT_BYTES = 6500  # to write a snapshot, or to receive one
 CLIENT_CODE_BYTES = 7000  # for a watch, or for an app's survey of the cluster
+VERDICT_BYTES = 6500  # for health/verdict.py with its largest part
 STATUS_BYTES = 8000  # for a status, which takes about 5,000
 RADIO_STATUS_BYTES = 13000  # to request a status by ESP-NOW, while a peer may request one too
 MIN_STATUS_BYTES = 7000  # A status is still sent with this much, if the shortage lasts.

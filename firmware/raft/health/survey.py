@@ -26,7 +26,7 @@ from raft.interpreter import (
     ticks_diff,
     ticks_ms,
 )
-from raft.limits import CLIENT_CODE_BYTES, RADIO_STATUS_BYTES
+from raft.limits import CLIENT_CODE_BYTES, RADIO_STATUS_BYTES, VERDICT_BYTES
 from raft.node.server.memory import make_room
 from raft.requests import NotCommitted
 from raft.wire.client_codec import caller_of
@@ -92,11 +92,17 @@ async def survey(node) -> dict:
         for name in schedule_names(summaries):
             runs[name] = await _last_run(node, name)
     if SMALL_HEAP and not IS_CLIENT:
-        await sleep_ms(0)  # The node's own status has just taken most of a heartbeat.
-        make_room(node, CLIENT_CODE_BYTES)
+        await _require_room(node, VERDICT_BYTES)
     from raft.health.verdict import judge
 
     return judge(members, leader, last, summaries, runs, clients, () if clients else [node.id])
+
+
+async def _require_room(node, size: int) -> None:
+    # The last status has taken most of a heartbeat, and stale words on the stack still keep it.
+    await sleep_ms(0)
+    if not make_room(node, size):
+        raise NotCommitted("the heap has no room for a status now")
 
 
 async def _all_statuses(node, members: list) -> dict:
@@ -146,8 +152,8 @@ async def _page(node, member: int, request: bytes):
             if reply and reply[0] == BUSY:
                 return _fault_in(reply[1])
         return None
-    if SMALL_HEAP and not make_room(node, CLIENT_CODE_BYTES):
-        raise NotCommitted("the heap has no room for a status now")
+    if SMALL_HEAP:
+        await _require_room(node, CLIENT_CODE_BYTES)
     if member == node.id:
         from raft.node.report.status import status_in_turns
 
