@@ -1,7 +1,8 @@
 """How often the leader of three deployed boards collects garbage while nobody waits for it.
 
-Time is virtual; how long a collection takes is told in loop turns (support/turns.py). A chip needs
-fewer: here the heap also holds what stands in for its hardware. There, `stat` tells the longest.
+Time is virtual; how long a collection takes is told in loop turns (support/portable/turns.py). A
+chip needs fewer: here the heap also holds what stands in for its hardware. There, `stat` tells the
+longest.
 """
 
 import re

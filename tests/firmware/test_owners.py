@@ -38,8 +38,8 @@ def test_only_their_own_packages_assign_to_the_owners():
 
 def test_a_driver_assigns_only_what_the_core_allows():
     allowed = {"admit", "uncommitted_bytes", "delay_ms", "overfull_sectors"}
-    # A client board has no core, but an object with the same name.
-    exempt = "raft/consensus/", "raft/remote/"
+    # A client board and asyncio have other objects of that name.
+    exempt = "raft/consensus/", "raft/remote/", "raft/interpreter.py"
 
     for owner in "core", "core.recovery":
         for file, names in assignments_to(owner).items():

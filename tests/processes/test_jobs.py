@@ -48,12 +48,12 @@ node.run()
 # Stands in for the kernel, whose state a test can't choose.
 KERNEL = """
 import os
-from host_tools.virtual import time_source
+from host_tools.local.runtime import time_source
 time_source._max_error_us = lambda: 500 if "synchronized" in os.listdir() else 16000000
 """
 SUSPENDED = """
 import os, time
-from host_tools.virtual import time_source
+from host_tools.local.runtime import time_source
 
 class Wall:
     def time(self):

@@ -25,7 +25,9 @@ Sections are those of "In Search of an Understandable Consensus Algorithm" (Onga
 2014, extended version), or of Ongaro's dissertation where that is named.
 """
 
+# `ready` comes this early because deeply nested imports overflow MicroPython's stack.
 from raft.consensus import constants, rpc
+from raft.consensus import ready as _ready  # noqa: F401
 from raft.consensus.constants import CANDIDATE, FOLLOWER, LEADER, NOBODY, PRE_CANDIDATE
 from raft.consensus.doubt import Recovery
 from raft.consensus.forwarding import Forwarding

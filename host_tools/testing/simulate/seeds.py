@@ -19,7 +19,7 @@ import signal
 signal.signal(signal.SIGINT, signal.SIG_IGN)
 from host_tools import garbage
 with garbage.collected_seldom():
-    from host_tools.testing import worker
+    from host_tools.testing.simulate import worker
     worker.main()
 """
 

@@ -15,7 +15,7 @@ DATAGRAM_S = 10.0
 START = f"""
 import sys
 sys.path.insert(0, "{FIRMWARE}")
-from tests.support import clock_and_routing
+from tests.support.portable import clock_and_routing
 from raft.interpreter import ticks_ms as real_ms, ticks_diff, sleep_ms as real_sleep_ms
 clock_and_routing.apply()
 """

@@ -4,7 +4,7 @@
 
 All of them that are called at all, in as many lives as that takes; `make test-all` has some.
 What they raise is what a function of a program may, want of memory, what the outside may be the
-reason of, and in coroutines the cancellation of another task (support/fault_injection.py).
+reason of, and in coroutines the cancellation of another task (support/portable/fault_injection.py).
 """
 
 import argparse

@@ -51,7 +51,7 @@ QUERIES = {
 FOR_PARTS = {
     "become_follower", "become_pre_candidate", "become_candidate", "become_leader", "leading_class",
     "accept_leader", "acknowledge", "commit_to", "request_vote", "reset_election_timer", "send_to",
-    "step_idle_heartbeat",
+    "step_idle_heartbeat", "postpone_election", "restore_commit", "take_alarm",
 }  # fmt: skip
 
 

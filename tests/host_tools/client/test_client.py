@@ -181,13 +181,13 @@ def test_a_name_that_nobody_knows_is_a_silent_node(
 
 def test_nobody_answers_so_nothing_is_committed(file: Path) -> None:
     with asking(file, SHORT_S, silent, silent, silent) as (client, cluster):
-        began = client.now()
+        began = client._asks.now()
         with pytest.raises(NotCommitted, match="no node has answered"):
             client.put("k", b"v")
         with pytest.raises(NotCommitted):
             client.get("k")
 
-        assert client.now() - began >= 2 * SHORT_S
+        assert client._asks.now() - began >= 2 * SHORT_S
         assert cluster.commands() == []
 
 
@@ -304,10 +304,10 @@ def test_a_lost_leadership_leaves_the_outcome_open(file: Path) -> None:
 )
 def test_what_will_not_change_is_told_at_once(file: Path, status: int, message: str) -> None:
     with asking(file, LONG_S, in_turn([Reply(status, 1)])) as (client, cluster):
-        began = client.now()
+        began = client._asks.now()
         with pytest.raises(NotCommitted, match=f"{message}.*; nothing was changed$"):
             client.put("k", b"v")
-        assert client.now() - began < LONG_S / 2
+        assert client._asks.now() - began < LONG_S / 2
 
         assert len(cluster.commands()) == 1
 

@@ -17,7 +17,7 @@ from tests.product.generated.mutants import GENERATED_MUTANTS
 from tests.product.harness.mutants import MUTANTS, edited
 
 PROJECT = Path(__file__).resolve().parents[3]
-ROOTS = PROJECT, PROJECT / "firmware", PROJECT / "host_tools" / "virtual"
+ROOTS = PROJECT, PROJECT / "firmware", PROJECT / "host_tools" / "local" / "runtime"
 EDITING = MUTANTS | GENERATED_MUTANTS
 TABLE = Path(__file__).with_name("direct_tests.toml")
 DIRECT_TESTS = {

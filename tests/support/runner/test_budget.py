@@ -11,7 +11,7 @@ from tests.support.runner import budget
 
 PLUGINS = """
 import os
-from tests.support import budget, durations
+from tests.support.runner import budget, durations
 
 def pytest_configure(config):
     is_enforced = bool(os.environ["CI"])
@@ -19,7 +19,7 @@ def pytest_configure(config):
         config.pluginmanager.register(plugin)
 """
 WORKS = f"""
-from tests.support import budget
+from tests.support.runner import budget
 
 def test_works_for_two_standard_seconds():
     for _ in range({2 * budget.WORKS_PER_S}):

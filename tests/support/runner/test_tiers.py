@@ -19,6 +19,7 @@ NOT_IMPORTED = {
     "examples": "tests/firmware/consensus/test_alone.py",
     "examples.greenhouse.apps": "tests/host_tools/testing/test_greenhouse.py",
     "host_tools.starter": "tests/host_tools/testing/test_simulate.py::test_the_starter_keeps",
+    "host_tools.toolchain.linker.passes.calls": "tests/host_tools/linker/test_inline.py",
     "host_tools.ui.web": "tests/host_tools/web/test_guards.py",
     "host_tools.virtual.library": "tests/host_tools/virtual/test_library.py",
     "host_tools.local.runtime.stubs": "tests/firmware/app/test_apps.py",
