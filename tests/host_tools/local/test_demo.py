@@ -91,13 +91,6 @@ def test_without_a_terminal_it_tells_the_whole_story_in_sixty_lines(tmp_path: Pa
     assert re.search("leaves 2 of 5(?s:.*)can't write(?s:.*)it leads(?s:.*)writes again", minority)
     assert summary.endswith("\nlost: 0\n")
 
-    # The README shows the lines of such a run, with other numbers.
-    readme = (FIRMWARE.parent / "README.md").read_text("utf-8")
-    quoted = re.findall(r"^ +\d+\.\d{3}  (?:--|n\d)  (.+)$", readme, re.MULTILINE)
-    assert len(quoted) >= 6
-    for line in quoted:
-        assert re.search(re.sub(r"\d+(,\\ \d)*", r"[\\d, ]+", re.escape(line)), printed), line
-
 
 @pytest.mark.slow
 def test_raw_shows_the_events_with_their_fields(tmp_path: Path) -> None:

@@ -125,3 +125,15 @@ def test_the_manual_shows_a_tested_scenario_and_each_point_has_a_scene_and_a_tes
     assert len(rows) >= 14 and {scene for scene, _ in rows} <= {*scenes.SCENES}
     assert [test for _, test in rows if f"def {test}(" not in tests] == []
     assert tests.count(re.search(r"def test_a_split_vote\(\)[^`]*", page)[0]) == 1
+
+
+def test_the_readmes_scenario_passes_and_tells_the_story_beside_it():
+    page = (FIRMWARE.parent / "README.md").read_text("utf-8")
+    source, story = re.findall(r"```\w+\n(.*?)```", page, re.S)
+    names = {}
+    exec(source, names)
+
+    names["test_a_write_outlives_its_leader"]()
+
+    told = iter(as_text(recording.take_latest()).splitlines())
+    assert [line for line in story.splitlines() if line not in told] == []
