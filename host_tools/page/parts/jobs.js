@@ -42,7 +42,9 @@ export class JobCard {
     this.activity = element("p", "activity");
     this.run = button("Run now", () => {
       const runs = this.state?.runs;
-      change("run", () => this.state?.runs === runs && !this.watch.phase ? "A run is requested." : "");
+      const until = (/** @type {string} */ text) => () => this.state?.runs === runs && !this.watch.phase ? text : "";
+      // The boards drop a request that an outage has made too old.
+      this.outcome.send(["run", name, ""], until("A run is requested."), until("The requested run hasn't started."));
     }, "main");
     this.stop = button("Stop", () => change("stop", (reply, isRead) => this.stopText(reply[1], isRead)), "main");
     this.unpause = button("End the pause", () =>

@@ -7,6 +7,7 @@ import { refusalText } from "./phrases.js";
  * @typedef {import("./app.js").Picture} Picture
  * @typedef {(reply: any[], isReadSince: boolean) => string} Done what a commit means by now; empty if
  *   it is outdated. isReadSince: whether the state was read after the reply.
+ * @typedef {() => string} Overdue what still has to be said after MAX_MS; hidden in an outage
  */
 
 const MIN_MS = 3000, MAX_MS = 15000; // for which it is shown while all is well
@@ -22,16 +23,18 @@ export class Outcome {
     this.reply = [];
     /** @type {Done} */
     this.done = () => "";
+    /** @type {Overdue} */
+    this.overdue = () => "";
     /** @type {string|null} what the subject was at the command; null once there has been an outage */
     this.cause = this.subject = "";
     this.count = this.at = 0;
   }
 
-  /** Returns the reply's row. @param {[string, string, string]} request @param {Done} done */
-  async send(request, done) {
+  /** Returns the reply's row. @param {[string, string, string]} request @param {Done} done @param {Overdue} overdue */
+  async send(request, done, overdue = () => "") {
     this.clear("Sending…");
     const count = this.count, reply = await this.actions.change(...request);
-    if (count === this.count) Object.assign(this, { reply, done, at: Date.now(), cause: this.subject });
+    if (count === this.count) Object.assign(this, { reply, done, overdue, at: Date.now(), cause: this.subject });
     return reply;
   }
 
@@ -49,8 +52,9 @@ export class Outcome {
     const [type, reason] = this.reply, ms = Date.now() - this.at;
     this.subject = subject;
     if (type === "committed") {
-      const text = ms < MAX_MS && this.done(this.reply, isCurrent && readAt > this.at);
-      return text ? this.show(type, text) : this.clear();
+      const text = ms < MAX_MS ? this.done(this.reply, isCurrent && readAt > this.at) : this.overdue();
+      if (!text) return this.clear();
+      return ms < MAX_MS ? this.show(type, text) : this.show("weak", isCurrent ? text : "");
     }
     if (!type) return;
     if (!isCurrent) this.cause = null;

@@ -163,6 +163,21 @@ def test_a_run_is_not_called_interrupted_when_only_the_phone_is_cut_off(browser,
     assert "Last known" in browser.text(".job .activity") and not browser.all(".pill.on")
 
 
+def test_a_requested_run_that_has_not_started_is_named_until_one_does(browser, board):
+    idle = [*STATE[1][:5], {"pump": [*RUNS[:5], None]}, {}, None]
+    board.state = [STATE[0], idle, ["job", "pump", STATE[-1][2] | {"result": "done"}]]
+    Owner(browser).sees(".job .pill", "idle")
+    browser.button("Run now").click()
+    Owner(browser).sees(".job .outcome", "A run is requested.")
+
+    browser.driver.execute_script("const now = Date.now; Date.now = () => now() + 40000")
+    Owner(browser).sees(".job .outcome", "The requested run hasn't started.")
+
+    board.state = [*STATE[:2], ["job", "pump", STATE[-1][2] | {"runs": 2}]]
+    Owner(browser).sees(".job .pill", "running on board 1")
+    assert browser.all(".job .outcome")[0].text == ""
+
+
 def test_a_board_of_0_8_0_runs_what_its_record_says(browser, board):
     old = [*STATE[1][:5], {"pump": RUNS[:5]}, {}, None]
     board.state = [STATE[0], old, ["job", "pump", STATE[-1][2] | {"result": "done"}]]
