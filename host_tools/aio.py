@@ -19,7 +19,7 @@ import socket
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from functools import partial
-from typing import Any
+from typing import Any, Concatenate
 
 from host_tools.client import Client, expiring, operations, run_request, settings
 from host_tools.client.operations import Copy
@@ -27,7 +27,7 @@ from host_tools.client.reports.membership import Membership
 from host_tools.client.reports.schedules import Job, Run
 from host_tools.client.transport import connection, pending
 from host_tools.client.transport.limiter import Turns
-from host_tools.client.transport.pending import Question, Steps, T, as_bytes
+from host_tools.client.transport.pending import P, Question, Steps, T, as_bytes
 from host_tools.client.transport.protocol import Exchange, HasExchange
 from host_tools.client.watch import Change, Following
 from host_tools.config import cluster as cluster_file
@@ -220,6 +220,15 @@ class AsyncClient(HasExchange):
 
     def _command(self, payload: bytes) -> Awaitable[bytes]:
         return self._run(self._turns.command(payload))
+
+    def perform(
+        self,
+        operation: Callable[Concatenate[Exchange, P], Steps[T]],
+        *args: P.args,
+        **kwargs: P.kwargs,
+    ) -> Awaitable[T]:
+        """As `Client.perform`: for the host tools, and no part of the stable API."""
+        return self._run(operation(self._asks, *args, **kwargs))
 
     # Waiting: one future for each call, and one timer for all of them
 

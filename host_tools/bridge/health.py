@@ -61,8 +61,7 @@ class Health:
         return is_new and not found.healthy or awaits_takeover
 
     async def _survey(self, nodes: Statuses) -> survey.Survey:
-        steps = survey.steps(self._client._asks, nodes, await self._client_statuses(), True)
-        return await self._client._run(steps)
+        return await self._client.perform(survey.steps, nodes, await self._client_statuses(), True)
 
     def _note_jobs(self, found: list[Job], is_complete: bool) -> None:
         """Keep the entities of a job whose boards are down, or which is being handed over."""

@@ -216,14 +216,14 @@ class Session:
         self._publish()
 
     async def _read_declared(self, statuses: Statuses) -> None:
-        asks, topics = self._client._asks, self._topics
+        topics = self._topics
         try:
-            recorded = await self._client._run(declarations.read(asks))
+            current = await self._client.perform(declarations.still_declared, statuses)
         except ClusterError:
             return
         if not all(status.has_stored_declarations for status in statuses.values()):
             self._statuses_due.set()  # a board has yet to store its declarations
-        entities = declared.entities(declarations.current(asks, recorded, statuses), self._own)
+        entities = declared.entities(current, self._own)
         before, self._declared = self._declared or [], entities
         if repr(entities) != repr(before):  # a default of 1 differs from one of 1.0
             for entity in before:

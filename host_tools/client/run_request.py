@@ -99,7 +99,7 @@ class _Request:
 
     def wait(self, seconds: float) -> Record | None:
         """Return the record if the run starts in that time, and before any pause or stop."""
-        now = self._client._asks.now
+        now = self._client.now
         deadline = now() + seconds
         while now() < deadline:
             value, found = self._read(), self._latest

@@ -7,16 +7,14 @@ import socket
 import threading
 import time
 from collections.abc import Callable
-from typing import Concatenate, ParamSpec, Self
+from typing import Concatenate, Self
 
 from host_tools import compat
-from host_tools.client.transport.pending import NO_EFFECT, NotCommitted, Steps, T
+from host_tools.client.transport.pending import NO_EFFECT, NotCommitted, P, Steps, T
 from host_tools.client.transport.protocol import Exchange, HasExchange
 from host_tools.config import cluster as cluster_file
 from host_tools.config.cluster import Cluster
 from host_tools.raftlib import messages
-
-P = ParamSpec("P")
 
 
 class Asking(HasExchange):

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Generator, Iterable
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from host_tools.client.reports import membership
 from host_tools.client.transport.backoff import MAX_WAIT_S, UNMEASURED_S, Pace
@@ -33,6 +33,7 @@ ClusterError = requests.ClusterError
 NotCommitted = requests.NotCommitted
 Unknown = requests.Unknown
 
+P = ParamSpec("P")
 T = TypeVar("T")
 # What a client does for one call, as a generator: it yields a question, and is sent the next
 # answer to it, or None when there will be none. So it knows nothing of how to wait.
