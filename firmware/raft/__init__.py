@@ -5,7 +5,11 @@ package imports `machine`, `network` or `esp32`; what it needs of a board is han
 
     from raft import Node
 
-gives a program its node (program.py; manual/apps.md).
+gives a program its node (program.py; manual/apps.md). Its packages form three layers:
+
+- Raft: consensus/, with its state/, its messages in wire/, and its log in storage/.
+- The node around it: node/.
+- For apps: app/ and health/, and remote/ and standalone/ for other places than a node on a board.
 """
 
 # Every part needs these. Import them first: deeply nested imports overflow MicroPython's stack.

@@ -46,7 +46,8 @@ def test_a_label_comes_from_the_name_and_its_unit(call, name, unit, label):
 
 
 def test_each_reason_of_the_firmware_has_words_for_an_owner(call):
-    sources = [*FIRMWARE.glob("raft/app/schedules/*.py"), *FIRMWARE.glob("board/app/*.py")]
+    folders = "raft/app/schedules", "raft/app/job_control", "board/app"
+    sources = [file for folder in folders for file in FIRMWARE.glob(f"{folder}/*.py")]
     found = {text for file in sources for text in REASON.findall(file.read_text("utf-8"))}
     reasons = [text.replace("%d", "26") for text in found if text not in PLAIN]
 
