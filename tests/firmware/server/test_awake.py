@@ -7,12 +7,15 @@ import pytest
 
 import raft.node.node
 from raft.node import pacing, wiring
+from raft.node.server import service
+from raft.state.sessions import OPEN
 from raft.wire import messages
 from tests.firmware.consensus.nodes import letter
+from tests.firmware.server.test_service import Clients
 from tests.support.portable.events import Calls
 from tests.support.portable.keys import SECRET
-from tests.support.portable.sealing import codec_to
-from tests.support.portable.solo import Chip, Solo, offline, put
+from tests.support.portable.sealing import caller_of, codec_to
+from tests.support.portable.solo import Chip, Solo, found, offline, put
 
 HEARTBEAT_MS = 30
 
@@ -156,3 +159,19 @@ def of_three():
     node.open(Chip())
     offline(node)
     return node
+
+
+def test_commands_that_wait_in_the_socket_share_one_write(node, monkeypatch) -> None:
+    monkeypatch.setattr(service, "WAKES_LATE", True)
+    stop_clock(monkeypatch)
+    found(node)
+    clients = node.service.endpoint = Clients()
+    client = caller_of(node)
+    for number in 7, 8, 9:
+        size = client.request(node.id, messages.WRITE, number, OPEN)
+        clients.requests.append(bytes(client.frame(size)))
+    programs, last = node.store.programs, node.store.last
+
+    node._hear_clients()
+
+    assert (node.store.programs - programs, node.store.last - last) == (1, 3)

@@ -140,13 +140,8 @@ class Service:
         data, sender = datagram
         if not isinstance(sender, tuple):
             sender = bytes(sender)  # the unix port's raw address, made hashable
-        was_idle = not self.writes
         if not self.node.greeter.hear(data, sender):
             self._hear(data, sender)
-        if WAKES_LATE and was_idle and self.writes:
-            # A lone write goes to the peers at once: even an empty read takes a board long.
-            self._backlog = 0
-            return False
         # A long command stays in the buffer until it is written, and the next would overwrite it.
         return type(data) is not memoryview
 
