@@ -7,6 +7,7 @@ A winner hands over only if it has followed another leader since its start. Othe
 have lost power together, and the successor would be replaying too.
 """
 
+from raft.interpreter import collect_early
 from raft.refusals import Refused
 
 
@@ -27,6 +28,10 @@ class Replay:
 
     def step(self) -> None:
         core = self._node.core
+        if self._node.compaction.restored:
+            # A replay has no idle moment (memory/heap.py), so the start's frequent collections
+            # would go on, and take half of its time.
+            collect_early()
         if core.log.last - self._node.applied <= self._backlog:
             core.delay_ms = 0
             self._parts.remove(self)

@@ -75,6 +75,9 @@ class Node(Lifecycle):
         self.core.tick()
         self._propose_due()
         self._drive()
+        if self._has_backlog:  # Heartbeats and replies have left, so now one burst is applied.
+            self._has_backlog = False
+            self._drive()
         self._keep_house()
 
     def do(self, call, *args):
@@ -257,7 +260,7 @@ class Node(Lifecycle):
     def _apply(self):
         """All servers: if commitIndex > lastApplied, apply the next entries (Figure 2)."""
         core = self.core
-        if core.overfull_sectors:
+        if core.overfull_sectors or self._has_backlog:
             return
         if self.applied < core.log.snapshot().index and not self.compaction.restored:
             self._restore()

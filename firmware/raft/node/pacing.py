@@ -30,6 +30,7 @@ class Pacing(Wiring):
     async def _tick(self):
         while True:
             pause_ms = self._pause_ms()
+            self._has_backlog = WAKES_LATE and not pause_ms
             if WAKES_LATE and pause_ms or self.service.unfinished:
                 # While an answer is due, the others have their turns, and nobody goes to sleep.
                 begun = ticks_ms()

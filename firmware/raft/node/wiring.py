@@ -99,6 +99,9 @@ class Wiring:
         # The last append had several entries. The leader is the bottleneck then, so a follower
         # gains nothing by staying awake.
         self._is_batched = False
+        # A board is applying a long log, and only ticks do that. If each datagram also took a burst
+        # of entries, it would be silent for longer than an election timeout.
+        self._has_backlog = False
         self._tasks = []
         self._failure = None  # has its place now: there may be no memory for that then
         self._is_stopped = False

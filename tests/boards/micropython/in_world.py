@@ -40,8 +40,9 @@ FOR_EVER = (1 << 30) - 1  # ms; the greatest number that takes no heap
 MAX_SOCKETS = 16
 TURNS, TURNS_MS = 10, 5  # of an event loop that has nothing to do, and how long they take
 # What reading the flash takes on emulated chips, in us: each call, and each byte. Those of a long
-# read of the log take more, for its records are then checked one by one.
-READ_US, BYTE_US, RECORD_BYTE_US = 250, 1, 7
+# read of the log take more, for its records are then checked one by one. A test may raise
+# that figure, to charge for applying the entries too.
+READ_US, BYTE_US, RECORD_BYTE_US = 250, 1, int(os.getenv("WORLD_RECORD_BYTE_US") or 7)
 SHORT_READ_BYTES = 256
 # What an import from the archive takes beside those reads, in us. The sum is fitted to a running
 # node with a short heap, where an import takes 11 to 18 ms on emulated chips. On an idle chip it

@@ -1,15 +1,20 @@
 """A board that has just started, and still applies a long log, holds nobody up."""
 
+from itertools import pairwise
+
 import pytest
 
 from host_tools.client import Client
 from host_tools.client.transport.pending import Refused
+from host_tools.config.cluster import PORT
 from tests.boards import callers
 from tests.boards.restarts import ENTRY_BYTES, Restarting
 
 pytestmark = pytest.mark.slow
 
 SPARE = 120  # entries that the tests add to a log, before a snapshot is due
+# Then an entry takes 6 ms to replay, as on an emulated chip of a busy computer.
+SLOW_REPLAY = {"WORLD_RECORD_BYTE_US": "30"}
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +45,7 @@ def follower_of(house, leader):
 def test_polls_take_no_longer_than_two_reads_and_cause_no_election(house):
     terms = {status["term"] for status in house.statuses().values()}
 
-    status_ms, read_ms = house.poll(10)
+    status_ms, read_ms = house.poll(40)  # The medians of ten differ by a quarter.
 
     assert status_ms <= 2 * read_ms
     assert {status["term"] for status in house.statuses().values()} == terms
@@ -109,6 +114,30 @@ def test_after_a_blackout_with_the_longest_logs_one_leader_serves(fresh):
     fresh.log_entries(240)
     fresh.pass_time(15_000)
     assert max(fresh.backlogs()) < 400  # Each has written a snapshot, so no log gets longer.
+
+
+def test_a_leader_that_replays_the_longest_log_slowly_keeps_up_its_heartbeats(fresh, monkeypatch):
+    fresh.log_entries(fresh.fill_store() - 20)
+    starts = [len(board.log.read_text()) for board in fresh.boards]
+    sent = {board.host: [] for board in fresh.boards}
+    send = fresh.world.send
+
+    def note_and_send(data, sender, to):
+        if to[1] == PORT:
+            sent[sender[0]].append(fresh.now)
+        send(data, sender, to)
+
+    monkeypatch.setattr(fresh.world, "send", note_and_send)
+    for board in fresh.boards:
+        board.environment |= SLOW_REPLAY
+
+    assert fresh.blackout() > 8000  # So the replay was slow.
+
+    events = [e.what for one in zip(fresh.boards, starts) for e in fresh.events(*one)]
+    assert events.count("leader") == 1
+    times = sent[fresh.leader().host]
+    replaying = [time for time in times if time > times[-1] - 4000]
+    assert max(b - a for a, b in pairwise(replaying)) < fresh.described.election_ms[0]
 
 
 def test_a_small_store_keeps_its_log_short_for_little_wear(fresh):

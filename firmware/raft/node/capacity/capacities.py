@@ -37,7 +37,7 @@ class Capacities:
         core = self._node.core
         if core.leading and self.published_term != core.term:
             self.review_in = min(self.review_in or PUBLISH_TICKS, PUBLISH_TICKS)
-        if self.review_in and core.leader:
+        if self.review_in and core.leader and not self._node._has_backlog:
             self.review_in -= 1
             if not self.review_in:
                 self._review(TICK)

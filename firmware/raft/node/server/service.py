@@ -337,8 +337,11 @@ class Service:
         """Serve the pending requests, if it is known by now which node leads."""
         core = self._core
         leading = core.leading
-        is_handing_over = leading and leading.leadership_transfer.target
-        if is_handing_over or not (leading or core.leader or self._is_leaving()):
+        if leading:
+            # While it applies earlier terms, trying each request again would only slow it down.
+            if leading.leadership_transfer.target or self.node.applied < leading.own_term_from:
+                return
+        elif not (core.leader or self._is_leaving()):
             return
         pending, self.pending = self.pending, []
         for request in pending:
