@@ -47,15 +47,22 @@ def count_texts(node: "DataNode", prefix: str) -> int:
 
 def stored_items(node: "DataNode", prefix: str) -> "list[tuple[str, object]] | None":
     """The keys and their values, straight from the store; None if that may not be the latest."""
+    import gc
+
     from raft.state.json_text import read_value
 
     store = _store(node)
     if IS_CLIENT or not store or node._is_behind():
         return None
-    items = []
-    for text in texts(node, prefix):
-        key = (prefix + text).encode()
-        items.append((text, read_value(store.get(b"%c%s" % (len(key), key)))))
+    items, was_enabled = [], gc.isenabled()
+    gc.disable()  # So many new objects would start a collection of the whole program's heap.
+    try:
+        for text in texts(node, prefix):
+            key = (prefix + text).encode()
+            items.append((text, read_value(store.get(b"%c%s" % (len(key), key)))))
+    finally:
+        if was_enabled:
+            gc.enable()
     return items
 
 
