@@ -80,7 +80,7 @@ def _asyncio(boot: Boot) -> ModuleType:
 def _gc(boot: Boot) -> ModuleType:
     return module(
         "gc", mem_free=lambda: HEAP_BYTES, mem_alloc=lambda: 0, threshold=lambda *size: -1,
-        **dict.fromkeys(("collect", "enable", "disable"), lambda: None),
+        isenabled=lambda: True, **dict.fromkeys(("collect", "enable", "disable"), lambda: None),
     )  # fmt: skip
 
 
