@@ -17,6 +17,7 @@ from raft.interpreter import (
     MAY_JOIN,
     MAY_USE_CLOCK,
     MAY_USE_ESPNOW,
+    SMALL_HEAP,
     WAKES_LATE,
     collect_early,
     free_heap,
@@ -57,8 +58,11 @@ async def open_node(board: "Board", node: "Node", has_app: bool) -> None:
         _open_log(board, node)  # The radio joins its network meanwhile.
     health = _watch_links(board, node)
     await _wait_for_network(board, node)
-    if WAKES_LATE and free_heap() is not None:  # This is a chip, and no computer.
-        _limit_pauses(board.tasks, node, health)
+    is_chip = WAKES_LATE and free_heap() is not None
+    if is_chip:
+        _limit_pauses(node, health)
+    if SMALL_HEAP or is_chip:  # A simulated board does this too.
+        _limit_replay(board.tasks, node)
     _connect_parts(board, node, parts)
     if board.wifi:
         board.lives.checkpoint = save_checkpoints(node, board.tasks)
@@ -165,10 +169,14 @@ async def _wait_for_network(board: "Board", node: "Node") -> None:
     node.is_offline = False
 
 
-def _limit_pauses(tasks: "Tasks", node: "Node", health: "Health | None") -> None:
-    """Keep garbage collections, and the replay of a long log, from stalling the cluster."""
+def _limit_pauses(node: "Node", health: "Health | None") -> None:
+    """Keep garbage collections from stalling the cluster."""
     node.facts.append({"gc": 0, "gc_ms": 0})
     node.idle = collections(node, node.facts[-1], health)
+
+
+def _limit_replay(tasks: "Tasks", node: "Node") -> None:
+    """Keep the log short, and the replay of a long one from stalling the cluster."""
     node.compaction.most_entries = REPLAYED_ENTRIES
     if node.store.last - node.store.snapshot.index > BACKLOG:
         from board.storage.replay import Replay

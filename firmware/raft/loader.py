@@ -120,7 +120,7 @@ CLIENT_START_CODE = "board.stages:open_client "
 # A node frees this too. A client board still makes some of these objects later.
 NODE_START_CODE = (
     "board.stages:open_node board.stages:_open_log board.stages:_limit_pauses "
-    "raft.node.node:Node.open raft.node.node:Node._use_blobs "
+    "board.stages:_limit_replay raft.node.node:Node.open raft.node.node:Node._use_blobs "
     "raft.consensus.raft:Raft.__init__ raft.consensus.ready:Ready.__init__ "
     "raft.state.machines:Machines.__init__ raft.state.machines:Machines.max_bytes "
     "raft.state.sessions:Sessions.__init__ raft.state.sessions:Sessions.max_bytes "

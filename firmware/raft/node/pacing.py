@@ -6,7 +6,7 @@ A follower that gets batches of entries doesn't stay awake, because it waits for
 """
 
 from raft.consensus.non_voters import OTHERS_PACE_MS
-from raft.interpreter import WAKES_LATE, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import SMALL_HEAP, WAKES_LATE, sleep_ms, ticks_diff, ticks_ms
 from raft.node.wiring import Wiring
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -30,7 +30,7 @@ class Pacing(Wiring):
     async def _tick(self):
         while True:
             pause_ms = self._pause_ms()
-            self._has_backlog = WAKES_LATE and not pause_ms
+            self._has_backlog = (SMALL_HEAP or WAKES_LATE) and not pause_ms
             if WAKES_LATE and pause_ms or self.service.unfinished:
                 # While an answer is due, the others have their turns, and nobody goes to sleep.
                 begun = ticks_ms()

@@ -252,3 +252,38 @@ except ValueError as e:
         project.run(seconds=5)
 
         assert bool(project.driving(26, level=1)) != is_refused
+
+
+LISTING = """
+rooms = node.dict("rooms")
+
+@node.task
+async def show():
+    await rooms.set("hall", 21, wait=True)
+    await asyncio.sleep(1)
+    print(rooms.items(), rooms.values())
+"""
+
+
+def test_an_app_lists_its_dict(tmp_path):
+    with Project(projects.make(tmp_path, LISTING)) as project:
+        project.run(seconds=5)
+
+        assert "[('hall', 21)] [21]" in project.boards[1].lines
+
+
+@pytest.mark.slow
+def test_a_board_keeps_its_log_short_and_loses_nothing_in_a_blackout(tmp_path):
+    with Project(projects.make(tmp_path, PUMP)) as project:
+        for number in range(700):
+            project.set("count", number)
+        stores = [board.node.store for board in project._simulation.boards.values()]
+        assert all(store.last - store.snapshot.index < 250 for store in stores)
+
+        for board in project.boards.values():
+            board.cut_power()
+        for board in project.boards.values():
+            board.restore_power()
+        project.wait_for(lambda: project.driving(26))
+
+        assert project.get("count") == 699 and project.overlap(26) is None

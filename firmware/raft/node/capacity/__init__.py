@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     class CapacityNode(Protocol):
         id: int
         applied: int
+        _has_backlog: bool
         own_max_bytes: int
         own_flash_bytes: int
         about: dict
