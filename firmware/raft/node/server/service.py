@@ -339,7 +339,8 @@ class Service:
         leading = core.leading
         if leading:
             # While it applies earlier terms, trying each request again would only slow it down.
-            if leading.leadership_transfer.target or self.node.applied < leading.own_term_from:
+            is_replaying = self.node.applied < min(core.commit, leading.own_term_from)
+            if leading.leadership_transfer.target or is_replaying:
                 return
         elif not (core.leader or self._is_leaving()):
             return
