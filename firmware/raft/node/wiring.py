@@ -58,6 +58,7 @@ class Wiring:
     core: "Raft" = None  # type: ignore[assignment] # until it is opened
     is_offline = False  # it is open, and its board's first attempt to join is under way
     own_flash_bytes = 0
+    _watch_kb = WATCH_KB  # One more instance attribute would enlarge the node's dict on a board.
     _short_since = None  # the ticks of the first deferral since the heap last had room
 
     def __init__(self, config, machine=None, events=None):
@@ -80,7 +81,8 @@ class Wiring:
         self.outage_time = 0  # the cluster's, when its copy was last stale for more than OUTAGE_MS
         self.applied = self.stuck = self._checked_commit = 0
         self.changes = None  # the latest, once they are wanted
-        self._watch_kb = config.get("watch_kb", WATCH_KB)
+        if "watch_kb" in config:
+            self._watch_kb = config["watch_kb"]
         if HAS_PSRAM:  # else a board has no room for them before somebody watches
             self.keep_changes(False)
         self.dropped = 0  # datagrams that were no messages
