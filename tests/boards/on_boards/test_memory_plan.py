@@ -83,6 +83,13 @@ def write(folder, app):
     running.write(folder, app, before=running.NODE, after="node.run()\n")
 
 
+def write_hoarding(folder, free):
+    """An app that leaves so many bytes, whatever its board borrows."""
+    write(folder, HOARDING % HEAP)
+    loan = building.build("mine", running.BOARD, folder).memory.loan
+    write(folder, HOARDING % (HEAP + loan - free))
+
+
 @pytest.fixture
 def house(tmp_path):
     write(tmp_path, "")
@@ -122,7 +129,7 @@ def test_a_busy_node_keeps_its_capacity_without_a_record(house, tmp_path, monkey
                 client.put(f"k{number}", "v" * 40)
 
     house.do(fill)
-    write(tmp_path, HOARDING % (HEAP - 5000))
+    write_hoarding(tmp_path, 6000)
     assert [job.problem for job in house.deploy(force=True)] == [""]
     assert not house.statuses()
     before = building.build("mine", running.BOARD, tmp_path).memory
@@ -163,7 +170,7 @@ def test_a_chosen_capacity_has_to_leave_the_owner_a_kb(tmp_path):
 
 def test_an_update_is_rolled_back_if_no_further_one_could_start(house, tmp_path):
     before = house.versions()
-    write(tmp_path, HOARDING % (HEAP - 2000))
+    write_hoarding(tmp_path, 3000)
 
     (job,) = house.deploy(force=True)
 
@@ -172,7 +179,7 @@ def test_an_update_is_rolled_back_if_no_further_one_could_start(house, tmp_path)
 
 
 def test_an_edit_that_leaves_no_heap_for_a_status_has_to_be_forced(house, tmp_path):
-    write(tmp_path, HOARDING % (HEAP - 5500))  # enough for an update, with 800 bytes to spare
+    write_hoarding(tmp_path, 6500)  # enough for an update, with 800 bytes to spare
     (job,) = house.deploy()
     assert job.has_rolled_back and "or a status" in job.problem
 
