@@ -11,7 +11,7 @@ from pathlib import Path
 from host_tools.local.supervisor import PROJECT
 
 # Of a checkout, what isn't in git
-LEFT_OUT = (".git", ".venv", ".tools", "build", "state", "*.egg-info", "__pycache__", ".*_cache")
+LEFT_OUT = (".git", ".venv", ".tools", "build", "*.egg-info", "__pycache__", ".*_cache")
 SDIST = "import sys; from setuptools import build_meta; print(build_meta.build_sdist(sys.argv[1]))"
 EDITABLE = SDIST.replace("build_sdist", "build_editable")
 
@@ -27,7 +27,12 @@ def run(
 def copied(folder: Path) -> Path:
     """The sources, where a build may leave what it likes."""
     to = folder / "sources"
-    shutil.copytree(PROJECT, to, ignore=shutil.ignore_patterns(*LEFT_OUT))
+
+    def left_out(folder, names):
+        logs = ["state"] if Path(folder) == PROJECT else []  # of local nodes
+        return shutil.ignore_patterns(*LEFT_OUT, *logs)(folder, names)
+
+    shutil.copytree(PROJECT, to, ignore=left_out)
     return to
 
 
