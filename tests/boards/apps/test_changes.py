@@ -26,7 +26,7 @@ def reported(process):
     return [line[5:] for line in process.lines if line.startswith("app: ")]
 
 
-def test_all_keys_are_reported_at_the_start_and_after_a_snapshot(tmp_path):
+def test_all_keys_are_reported_at_the_start_and_the_changed_ones_after_a_snapshot(tmp_path):
     app = running.write(tmp_path, PROGRAM, before=NODE) / "mine.py"
     file = free_cluster(tmp_path / "cluster.toml", 3, STATE_KB, flash_kb_needed(STATE_KB)).path
     with ExitStack() as stack, Client(file, PATIENCE_S) as client:
@@ -46,12 +46,13 @@ def test_all_keys_are_reported_at_the_start_and_after_a_snapshot(tmp_path):
 
         third.send(signal.SIGSTOP)
         client.delete("settings/gone")
+        client.put("settings/tap", "4")
         for _ in range(3 * flash_kb_needed(STATE_KB)):
             client.put("filler", bytes(1000))
         third.send(signal.SIGCONT)
-        third.until(lambda: "same 1" in reported(third)[3:])
+        third.until(lambda: "tap 4" in reported(third))
         assert third.events("restored")
-        assert sorted(set(reported(third)[3:])) == ["gone None", "lamp on", "same 1"]
+        assert reported(third)[3:] == ["gone None", "tap 4"]
 
         # and a callback that fails misses no later change
         client.put("settings/bad", "3")

@@ -16,7 +16,7 @@ STEP_KEYS = 500 if IS_CPYTHON else 50
 class Feed:
     """An async iterator of (key, value); the value of a key that was deleted is None.
 
-    It reports all keys at first and after a snapshot. When more has changed at once than the node
+    It reports all keys at first. After a snapshot, or when more has changed at once than the node
     remembers (changes.py), it reports the keys whose values differ from those reported last.
     """
 
@@ -100,7 +100,7 @@ class Feed:
         if self._after >= node.changes.floor:
             self._found = node.changes.since(self._after, self._prefix)
         elif self._after >= 0 or node.age_ms() < MAX_NUMBER:
-            self._find_all(self._after < 0 or self._after < node.store.snapshot.index)
+            self._find_all(self._after < 0)
         else:
             # The log of a node that has just started is history: skip to the present state.
             self._looks += 1
