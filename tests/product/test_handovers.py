@@ -2,7 +2,7 @@
 
 import pytest
 
-from host_tools.client import NotCommitted
+from host_tools.client import ClusterError
 from host_tools.ops.diagnosis import verdict
 from host_tools.simulation import pins
 from tests.product.harness.scenes import SIX, running, said, until
@@ -312,7 +312,8 @@ def test_a_shared_lock_that_a_full_store_refuses_makes_its_run_late(tmp_path):
     with running(tmp_path, program, 1, date=SIX - 30) as pump:
         pump.simulation.run(10)
         for size in 900, 60, 1:
-            with pytest.raises(NotCommitted, match="full"), pump.computer.client() as client:
+            # If the client has repeated the refused request, it can't rule an effect out.
+            with pytest.raises(ClusterError, match="full"), pump.computer.client() as client:
                 for number in range(1000):
                     client.put(f"{size}/{number}", "x" * size)
         pump.simulation.run(115)
