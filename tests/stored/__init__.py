@@ -7,13 +7,16 @@ client. Never edit an image or make it again. Its folders:
   and a credential. In 0.3.0, mending.flash is that log with a journal: the power failed in the
   repair of a flipped bit, just after the target was erased.
 - library/, since 0.4.0: a script with `Node.from_addresses`, and its log's folder after `kill -9`.
+- program/, since 0.9.0: the same without `device`, and so with the pointer to its log.
 - boards/: a project with the whole flash of a virtual ESP32 after a power cut: files, log and NVS.
   0.5.0 has three boards. export.json is their export, and kept-time.json the blob `time` after an
   orderly stop.
 - joining/, only in 0.6.0: logs and NVS of three simulated boards. The third has joined the
   founding, but has no entry yet.
+- loads/, since 0.9.0: a project with the log and NVS of a simulated board. Two overruns have
+  stopped one job, and another has got its proof back.
 
-Each log in the first three has the values of contents.py, two locks, a counter, a key that expires
+Each log in the first four has the values of contents.py, two locks, a counter, a key that expires
 and a client's session, once in its snapshot and once in the entries after it. seen.json has what
 the release's own tools read at the end.
 

@@ -63,3 +63,29 @@ with open("raft.key") as file:
     node = Node.from_addresses(1, {1: "127.0.0.1:%d"}, file.read(), "log", cluster="stored")
 node.run()
 """
+PROGRAM_SCRIPT = """\
+from pathlib import Path
+
+from raft import Node
+
+key = Path(__file__).with_name("raft.key").read_text()
+Node.from_addresses(1, {1: "127.0.0.1:%d"}, key, cluster="stored").run()
+"""
+
+OVERRUN, REPAIRED = 25, 27  # pins
+LOADS_APP = """
+pump = node.output(25, lock="fill", max_on_s=5)
+mister = node.output(27, lock="mist", proof=lambda: mister.value() and numbers[-1] > 1)
+numbers = []
+
+@node.exclusive("fill")
+async def fill(number):
+    pump.on()
+    await asyncio.Event().wait()
+
+@node.exclusive("mist")
+async def mist(number):
+    numbers.append(number)
+    mister.on()
+    await asyncio.Event().wait()
+"""

@@ -17,10 +17,22 @@ from zlib import crc32
 
 from host_tools.client import Client
 from host_tools.config.boards import load as load_kind
+from host_tools.testing import Project
 from tests.boards.board import CTRL_C, PROMPT, PSRAM_HEAP, flashed
 from tests.boards.several_boards import PASSWORD
-from tests.stored.contents import APP, COUNT, LIBRARY_SCRIPT, OWNER, PREFIXES, TTL_S, VALUES
+from tests.stored.contents import (
+    APP,
+    COUNT,
+    LIBRARY_SCRIPT,
+    LOADS_APP,
+    OWNER,
+    PREFIXES,
+    PROGRAM_SCRIPT,
+    TTL_S,
+    VALUES,
+)
 from tests.stored.images import CHIP, image_of, nvs_of
+from tests.support.project import projects
 from tests.support.waiting import PATIENCE_S
 
 RAFTCTL = sys.executable, "-m", "host_tools.cli"
@@ -52,6 +64,7 @@ def init(folder, port, *options, more=""):
     text = re.sub(r"port = \d+", lambda _: f"port = {next(ports)}", file.read_text())
     text = text.replace("[cluster]\n", '[cluster]\nbroadcast = "127.0.0.1"\n')
     text = text.replace("flash_kb = 4096\nstate_kb = 256", "flash_kb = 200\nstate_kb = 24")
+    text = re.sub(r"(?m)^\[clock\]\n(.+\n)+", '[clock]\ntimezone = "UTC"\nserver = false\n', text)
     file.write_text(text + more)
 
 
@@ -106,11 +119,11 @@ def freeze_node(folder, port):
         note_what_is_seen(folder, client, sessions=fill(folder, client))
 
 
-def freeze_library(folder, port):
+def freeze_library(folder, port, script):
     init(folder, port, "--desk", "--nodes", 1)
     (key,) = tomllib.loads((folder / "secrets.toml").read_text())["cluster"]["keys"]
     (folder / "raft.key").write_text(key)
-    (folder / "script.py").write_text(LIBRARY_SCRIPT % port)
+    (folder / "script.py").write_text(script % port)
     with running(folder, sys.executable, "script.py") as client:
         note_what_is_seen(folder, client, sessions=fill(folder, client))
 
@@ -164,7 +177,7 @@ def new_board(folder, number):
 def freeze_boards(folder, port):
     (folder / "apps").mkdir(parents=True)
     (folder / "apps" / "garden.py").write_text(APP)
-    more = '\n[app]\nname = "garden"\n\n[clock]\ntimezone = "UTC"\nserver = false\n'
+    more = '\n[app]\nname = "garden"\n'
     with ExitStack() as stack:
         boards = [stack.enter_context(new_board(folder, number)) for number in range(BOARDS)]
         until(lambda: all(PROMPT in board.text for board in boards))
@@ -185,9 +198,19 @@ def freeze_boards(folder, port):
     shutil.rmtree(folder / "symbols", ignore_errors=True)
 
 
+def freeze_loads(folder):
+    with Project(projects.make(folder, LOADS_APP, 1), check=False) as project:
+        project.run(minutes=5)
+        board = project._simulation.boards[1]
+        (folder / "1.flash").write_bytes(board.flash.data)
+        (folder / "1.json").write_text(json.dumps(board.nvs, default=lambda blob: blob.hex()))
+
+
 def pack(folder, release):
     def anonymous(info):
-        return info.replace(mtime=0, uid=0, gid=0, uname="", gname="", deep=False)
+        info.mtime = info.uid = info.gid = 0
+        info.uname = info.gname = ""
+        return info
 
     with tarfile.open(image_of(release), "w:xz", preset=9) as archive:
         for part in sorted(folder.iterdir()):
@@ -204,7 +227,9 @@ def main(release):
     with TemporaryDirectory() as name:
         folder, port = Path(name), first_port(release)
         freeze_node(folder / "node", port)
-        freeze_library(folder / "library", port)
+        freeze_library(folder / "library", port, LIBRARY_SCRIPT)
+        freeze_library(folder / "program", port, PROGRAM_SCRIPT)
+        freeze_loads(folder / "loads")
         freeze_boards(folder / "boards", port)
         pack(folder, release)
 

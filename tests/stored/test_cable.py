@@ -41,7 +41,10 @@ def assert_jobs_go_on(desk, client, release, seen):
     assert light.holder and (fan.paused_s is None and not fan.holder) == has(release, "holds 1")
 
 
-@opens("file layout 1", "file layout 2", "file layout 3", "file layout 4", is_costly=True)
+@opens(
+    "file layout 1", "file layout 2", "file layout 3", "file layout 4", "file layout 5",
+    is_costly=True,
+)  # fmt: skip
 def test_boards_come_up_by_cable_with_all_their_data(release, tmp_path):
     """Those of 0.5.0 are three."""
     with boards_of(release, tmp_path) as desk, Client(desk.file, PATIENCE_S) as client:

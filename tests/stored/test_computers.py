@@ -1,6 +1,7 @@
 """The folders of `raftctl node` and of the library, and the files of raftctl, of each release."""
 
 import json
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -14,7 +15,7 @@ from host_tools.config.secrets_file import Wifi
 from raft.storage.sector import JOURNAL_MAGIC, SECTOR_BYTES
 from tests.stored.checks import AGE_S, assert_whole
 from tests.stored.contents import COUNT, PREFIXES, TTL_S, VALUES
-from tests.stored.formats import has, opens
+from tests.stored.formats import has, opens, span
 from tests.stored.images import RELEASES, ports_of, seen_in, unpack
 from tests.support.clients.backups import raftctl
 from tests.support.processes.clusters import free_cluster
@@ -113,6 +114,24 @@ def test_the_folder_of_the_library_opens_whole(release, tmp_path):
     assert is_whole_sectors()
 
 
+@opens("log pointer 1")
+def test_a_program_finds_its_log_from_another_folder_unless_its_key_is_new(release, tmp_path):
+    folder = unpack(release, "program", tmp_path)
+    elsewhere, key = folder / "elsewhere", folder / "raft.key"
+    elsewhere.mkdir()
+    for name in "cluster.toml", "secrets.toml", "seen.json":
+        shutil.copy(folder / name, elsewhere)
+    stored = key.read_text()
+
+    key.write_text("ab" * 32)
+    command = sys.executable, "../script.py"
+    done = subprocess.run(command, cwd=elsewhere, capture_output=True, timeout=PATIENCE_S)
+    assert done.returncode and b"was used with another key" in done.stderr
+
+    key.write_text(stored)
+    assert_whole_after_a_restart(release, elsewhere, "../script.py")
+
+
 @opens("note 1")
 @pytest.mark.parametrize("part", ["node", "library"])
 def test_the_note_shows_that_a_log_has_lost_its_last_write(release, part, tmp_path):
@@ -151,7 +170,9 @@ def test_an_export_is_imported_whole(release, tmp_path):
             assert client.lock(prefix + b"held", "other", 10)[0] > 1
         assert client.get("settings/water_s") == b"45"
         pauses = [b"_hold/fan", b"_hold/feed"] if has(release, "holds 1") else []
-        assert client.keys(b"_") == pauses
+        has_timings = release in span("0.9.0")
+        timings = [b"_jobs/feed", b"_jobs/water", b"_last/feed"] if has_timings else []
+        assert client.keys(b"_") == pauses + timings
 
 
 @pytest.mark.quick

@@ -268,6 +268,18 @@ def test_an_earlier_takeover_counts_against_the_step(garden, is_kept, result):
     assert garden.job("water").result == result
 
 
+@opens("takeover 2")
+def test_the_tally_of_a_run_counts_on(garden):
+    _, number, _, lost_ms, *_ = stored = json.loads(garden.values[b"_again/water"])
+    assert number == 1 and lost_ms > 0
+
+    garden.power_on(has_app=True)
+    garden.until(lambda: garden.fields("_again/water", ledger.NO_TALLY) != stored)
+
+    _, same, _, more_ms, *_ = garden.fields("_again/water", ledger.NO_TALLY)
+    assert same == number and more_ms > lost_ms
+
+
 @opens("declarations 1", "declarations 2")
 def test_settings_and_their_declarations_are_read(garden, release):
     garden.power_on()
