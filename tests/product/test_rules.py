@@ -1,4 +1,4 @@
-"""Rules 5 to 7 of manual/schedules.md on whole boards, also across a change of versions."""
+"""Rules 5 to 7 of schedules (manual/limits.md) on whole boards, also across an upgrade."""
 
 from dataclasses import replace
 

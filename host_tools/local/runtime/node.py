@@ -96,7 +96,8 @@ class DeskNode(Node):
         try:
             self._last_write.check()
         except StoreError as e:
-            printing.end("This node has ended: %s. See `raftctl manual troubleshooting`." % e)
+            section = "raftctl manual raftctl when-a-node-ends"
+            printing.end("This node has ended: %s. See `%s`." % (e, section))
 
     async def _leave_when_told(self):
         await system.wait_for_signal()

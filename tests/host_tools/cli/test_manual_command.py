@@ -50,7 +50,7 @@ def test_a_section_is_shown_with_its_subsections_and_no_more():
 def test_each_result_of_a_search_is_a_command_that_shows_the_words():
     commands = re.findall(r"^raftctl manual (.+)", shown("Fencing", "import"), re.M)
 
-    assert "members locks" in commands
+    assert "apps fencing-numbers" in commands
     for command in commands:
         text = shown(*command.split()).lower()
         assert "fencing" in text and "import" in text

@@ -98,7 +98,8 @@ def first_app(raftctl, folder):
     without_warning(run(raftctl, *init[1:], cwd=folder, with_stderr=True))
     app, tests = folder / "apps" / "pump.py", folder / "test_pump.py"
     source = app.read_text("utf-8")
-    assert ast.unparse(ast.parse(source)).endswith(ast.unparse(ast.parse(block(text, "from raft"))))
+    shown = block(page(raftctl, "readme"), "from raft")
+    assert ast.unparse(ast.parse(source)).endswith(ast.unparse(ast.parse(shown)))
 
     with running([raftctl, *view[1:], "--no-browser", "--port", "0"], folder) as until:
         until("http://")

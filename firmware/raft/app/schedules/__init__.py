@@ -1,6 +1,6 @@
 """Jobs that run at set times or intervals (manual/architecture.md).
 
-How each of the seven rules of manual/schedules.md is kept:
+How each of the seven rules in manual/limits.md is kept:
 
 1. The record announces the next due time. Once that has come, only a result moves it on, in the
    same write. A time that the clock passes twice is due twice.
