@@ -69,7 +69,7 @@ DIGEST = 2
 KEY_RAM_BYTES = 40  # what a key costs in RAM beside its record
 NUMBERS_BYTES = 24  # most that a number takes more in the store than in its command
 BUCKET_BYTES = 256  # of the capacity, for each bucket of the index
-MAX_BUCKETS = 2040
+MAX_BUCKETS = 65530 if IS_CPYTHON else 2040  # MicroPython needs their list in one block of heap.
 # Every node holds this much more than its capacity: commands are admitted while others are under
 # way, and counters and locks grow in a full store.
 SLACK_BYTES = 3072

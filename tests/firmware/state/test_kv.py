@@ -3,6 +3,7 @@
 from hashlib import sha256
 
 from raft import requests
+from raft.interpreter import IS_CPYTHON
 from raft.state import kv, listing
 from raft.state.kv import KeyValue
 from raft.state.machines import Machines
@@ -439,3 +440,10 @@ def test_a_snapshot_of_a_store_with_a_lock_has_no_later_write() -> None:
     machine.apply(requests.put(b"a", b"2"), NOW)
 
     assert list(chunks) == before
+
+
+def test_a_key_of_a_large_store_is_found_as_quickly_as_one_of_a_small_store() -> None:
+    def keys_per_bucket(count: int) -> float:
+        return count / len(KeyValue(100 * count)._buckets)
+
+    assert keys_per_bucket(100_000 if IS_CPYTHON else 5000) < 1.05 * keys_per_bucket(2000)
