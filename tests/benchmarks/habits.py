@@ -1,7 +1,7 @@
 """Three nodes on this machine with all habits of boards: a write and a read, beside the release.
 
 The release is taken from this repository's history. Run as a script, this file measures the tree
-that is its working directory, and so uses only what both have.
+that is its working directory, and so uses only what both have, and nothing of `tests`.
 """
 
 import json
@@ -13,12 +13,14 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 from host_tools.client import Client
+from host_tools.config import secrets_file
+from host_tools.config.cluster import LOOPBACK, on_free_ports
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import PROJECT, Processes
-from tests.support.processes.clusters import free_cluster
 
 NODES = 3
 WARM_UP, CALLS = 20, 200
@@ -63,7 +65,12 @@ def median_ms(call: Callable[[], object], pause_s: tuple[float, float]) -> float
 def main() -> None:
     figures = {}
     with tempfile.TemporaryDirectory(prefix="raft-bench-") as folder:
-        cluster = free_cluster(Path(folder) / "cluster.toml", NODES, habits=("all",))
+        cluster = on_free_ports(Path(folder) / "cluster.toml", NODES)
+        cluster = replace(cluster, habits=("all",), broadcast=(LOOPBACK,))
+        cluster.path.write_text(cluster.to_toml(), encoding="utf-8")
+        secrets_file.save(
+            Path(folder) / secrets_file.FILE, secrets_file.Secrets(("ab" * 32,), None)
+        )
         with Processes(cluster, CPYTHON, lambda node, line: None) as processes:
             for node in cluster.nodes:
                 processes.start(node)

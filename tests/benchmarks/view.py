@@ -12,7 +12,6 @@ import tempfile
 import time
 from contextlib import ExitStack
 from pathlib import Path
-from urllib.request import urlopen
 
 import pytest
 
@@ -76,10 +75,13 @@ class Look:
         self.page_cpu_s = next(one["value"] for one in told if one["name"] == "ThreadTime")
 
 
-def run_mb(address: str) -> float:
+def run_mb(browser, folder: Path) -> float:
     """Of a page that keeps the run."""
-    with urlopen(f"{address}run.html") as answer:
-        return len(answer.read()) / 1e6
+    saving = {"behavior": "allow", "downloadPath": str(folder)}
+    browser.driver.execute_cdp_cmd("Browser.setDownloadBehavior", saving)
+    browser.press("Keep this run")
+    browser.wait((folder / "run.html").exists)
+    return (folder / "run.html").stat().st_size / 1e6
 
 
 def measure(seconds: int = SECONDS) -> dict[str, float]:
@@ -103,7 +105,7 @@ def _measure(seconds: int) -> dict[str, float]:
             with ExitStack() as stack:
                 writers = [stack.enter_context(Writer(cluster_file)) for _ in range(WRITERS)]
                 time.sleep(WARM_UP_S)
-                run_was, written = run_mb(address), count(writers)
+                run_was, written = run_mb(browser, folder / "first"), count(writers)
                 looks = [Look(process, browser)]
                 browser.driver.execute_script(FRAMES, seconds * 200)
                 run_grew = 0.0
@@ -112,7 +114,7 @@ def _measure(seconds: int) -> dict[str, float]:
                     looks.append(Look(process, browser))
                     past = looks[-1].at - looks[0].at
                     if not run_grew and past >= min(RUN_S, seconds):
-                        run_grew = (run_mb(address) - run_was) / past
+                        run_grew = (run_mb(browser, folder / "second") - run_was) / past
                 took = sorted(browser.driver.execute_script("return [...took.slice(0, frames)]"))
                 written = count(writers) - written
     before, after = looks[0], looks[-1]
