@@ -45,6 +45,8 @@ def test_all_keys_are_reported_at_the_start_and_the_changed_ones_after_a_snapsho
         assert reported(third) == ["gone 2", "lamp on", "same 1"]  # and no history
 
         third.send(signal.SIGSTOP)
+        for _ in range(10):  # The first appends wait in its socket, and would bring the changes.
+            client.put("filler", bytes(1000))
         client.delete("settings/gone")
         client.put("settings/tap", "4")
         for _ in range(3 * flash_kb_needed(STATE_KB)):
