@@ -21,6 +21,7 @@ import struct
 from board.record import FAILURE_FILE
 from raft.interpreter import draw, free_heap, ticks_diff, ticks_ms
 from raft.limits import LOG_ANSWER_BYTES, LOG_BYTES, SHORT_BYTES
+from raft.loader import keep_status_code, unload_idle
 from raft.wire.board_requests import FAILURE
 
 BUSY = b"-busy"
@@ -43,6 +44,8 @@ def answer(tasks, order: bytes):
 def follow(tasks) -> bool:
     """Keep the lines from now on, unless the heap is short; whether they are kept."""
     if not tasks.log:
+        keep_status_code(False)  # A status just before, or an open page, would keep it loaded.
+        unload_idle()
         gc.collect()
         free = free_heap()
         if free is not None and free < SHORT_BYTES + LOG_BYTES:
