@@ -247,7 +247,7 @@ def test_a_network_that_is_not_there_is_told(deployed: OneBoard) -> None:
 
     problem = deployed.refusal("deploy", "--force")
 
-    assert "Wi-Fi: no_ap_found" in problem and "raftctl monitor" in problem
+    assert "Wi-Fi (no_ap_found)" in problem and "raftctl monitor" in problem
 
 
 def test_an_address_that_has_changed_is_told(deployed: OneBoard) -> None:
