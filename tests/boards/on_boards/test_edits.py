@@ -180,6 +180,8 @@ def test_an_edit_may_move_the_only_sensor_to_a_later_board(house):
     assert [job.problem for job in jobs] == [""] * 3
 
 
+# With `sleep` in both versions, the edit needs no new link, and so only one restart.
+@pytest.mark.parametrize("house", [{"task": "await asyncio.sleep(28)"}], indirect=True)
 def test_what_a_version_has_caused_on_one_board_keeps_it_from_the_others(house):
     edit(house.described.folder, task=f"await asyncio.sleep(28); {SLIP}")
     rollout = Rollout(house.described, SECRETS, Options(), lambda *step: None)
@@ -265,15 +267,31 @@ COUNTER = """class Count:
 node.machine("count", Count())"""
 
 
+def snapshots(house):
+    return [status["flash"]["snapshot"] for status in house.statuses().values()]
+
+
+def lengthen_logs(house):
+    """Just too little for the snapshot that a board takes by itself."""
+
+    def write():
+        with Client(house.described.path, 30) as client:
+            for number in range(120):
+                client.put("count", b"%d" % number)
+
+    house.do(write)
+    assert snapshots(house) == [0] * 3
+
+
 @pytest.mark.parametrize("house", [{"head": COUNTER}], indirect=True)
-def test_an_update_takes_no_snapshot_by_the_apps_old_code(house):
-    for number in range(130):
-        ask(house, "put", "count", b"%d" % number)
+def test_an_update_takes_no_snapshot_by_the_apps_old_code(house, monkeypatch):
+    ordered = []
+    monkeypatch.setattr(network.capacity, "compact", lambda described, node: ordered.append(node))
+    lengthen_logs(house)
 
     jobs = deploy(house, head=COUNTER, run=GOOD)
 
-    assert [job.problem for job in jobs] == [""] * 3
-    assert [status["flash"]["snapshot"] for status in house.statuses().values()] == [0] * 3
+    assert [job.problem for job in jobs] == [""] * 3 and not ordered
 
 
 def test_idle_followers_get_their_files_during_the_first_trial(house):
@@ -292,14 +310,12 @@ def test_idle_followers_get_their_files_during_the_first_trial(house):
 
 
 def test_boards_restart_from_a_snapshot_in_place_of_a_long_log(house):
-    for number in range(300):
-        ask(house, "put", "count", b"%d" % number)
-    assert not any(status["flash"]["snapshot"] for status in house.statuses().values())
+    lengthen_logs(house)
 
     jobs = deploy(house, run=GOOD)
 
     assert [job.problem for job in jobs] == [""] * 3 and restarts(house) == [1, 1, 1]
-    assert [status["flash"]["snapshot"] > 300 for status in house.statuses().values()] == [True] * 3
+    assert 120 < min(snapshots(house)) < 200  # before a board would take one by itself
 
 
 def test_a_power_cut_during_the_trial_is_not_blamed_on_the_app(house):

@@ -276,7 +276,7 @@ def test_a_board_that_does_not_answer_is_given_up(
         (SYNC, 1),
         (MEM_DATA, 1),
         (READ_FLASH, 1),
-        (FLASH_DEFL_DATA, 4),
+        (FLASH_DEFL_DATA, 3),
     ],  # the last: in the application
 )
 def test_a_board_that_goes_away_in_the_middle_can_be_flashed_again(
