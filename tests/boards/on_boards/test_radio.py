@@ -43,7 +43,8 @@ def sent(house: Greenhouse, monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
 
     def count(data: bytes, sender: tuple[str, int], to: tuple[str, int]) -> None:
         if sender[0] == callers.HOST:
-            counts["broadcast" if to[0] == world.BROADCAST else NAMES[data[1]]] += 1
+            kind = data[1] & ~messages.HIDDEN
+            counts["broadcast" if to[0] == world.BROADCAST else NAMES[kind]] += 1
         elif to[0] == callers.HOST:
             counts["reply"] += 1
         send(data, sender, to)
