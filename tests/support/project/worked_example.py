@@ -27,6 +27,7 @@ def save(cluster_file, broker_port, every_s):
     """Extend that file, and write the apps beside it."""
     settings = _settings()
     settings = settings.replace('"homeassistant.local"', f'"127.0.0.1"\nport = {broker_port}')
+    settings = settings.replace("tls = true", "tls = false")
     settings = settings.replace("every_s = 600", f"every_s = {every_s}")
     cluster_file.write_text(f"{cluster_file.read_text('utf-8')}\n{settings}", "utf-8")
     save_apps(cluster_file.parent)
