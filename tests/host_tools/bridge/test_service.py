@@ -6,12 +6,14 @@ import signal
 import socket
 import ssl
 import subprocess
+from contextlib import suppress
 
 import pytest
 from click.testing import CliRunner
 
 from host_tools.bridge import connection
 from host_tools.cli import main
+from host_tools.client import Refused
 from host_tools.config.bridge_settings import LOCK_KEY, Mqtt
 from host_tools.config.free_ports import free_port
 from tests.boards.apps.broker import HOST
@@ -287,8 +289,10 @@ def test_an_expired_lock_is_taken_and_a_foreign_value_is_reported(rig):
     rig.client.put(LOCK_KEY, "7 0123abcd 0")
     active(rig)
 
-    while not rig.client.cas(LOCK_KEY, None, "mine"):  # a held lock takes no write
+    while rig.client.get(LOCK_KEY) != b"mine":
         rig.client.delete(LOCK_KEY)
+        with suppress(Refused):  # The bridge has taken its lock again, which takes no write.
+            rig.client.put(LOCK_KEY, "mine")
     rig.until_said(f"`raftctl delete {LOCK_KEY}`")
     rig.until_shown("Pump", UNAVAILABLE)
     assert rig.dashboard.state("Majority") == "ON"

@@ -46,7 +46,7 @@ def try_demo(raftctl: Path, folder: Path) -> None:
 def try_manual(raftctl, folder):
     found = run(raftctl, "manual", "pull", "resistor", cwd=folder)  # reads every page
     assert "raftctl manual wiring" in found, found
-    assert run(raftctl, "manual", "keys", "rotation", cwd=folder).startswith("Rotation")
+    assert run(raftctl, "manual", "security", "rotation", cwd=folder).startswith("Rotation")
 
 
 def try_library(raftctl, folder):
