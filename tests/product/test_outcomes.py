@@ -403,6 +403,21 @@ def test_an_export_is_not_merged_beyond_the_capacity(is_small):
         assert exported(site.client, b"").entries == saved.entries
 
 
+def test_an_import_stops_if_another_client_has_taken_the_room_for_its_excess():
+    keys = [b"n/%03d" % number for number in range((4096 + 2300) // 64)]
+    entries = dict.fromkeys(keys, export_file.Entry(b"1" * 19))
+    with cluster() as site:
+        contents = export_file.Contents(entries, locks=frozenset())
+        plan = Import(site.client, contents, False, (), False)
+        fill(site.client)
+
+        with pytest.raises(NotCommitted, match="full"):
+            for step in plan.steps:
+                plan.apply(step)
+
+        assert not any(" overfull " in line for line in site.lines)
+
+
 @pytest.mark.parametrize("excess", [2300, 2800, 3200])
 def test_no_import_overfills_a_board_or_stops_its_locks(excess):
     keys = [b"n/%03d" % number for number in range((4096 + excess) // 64)]

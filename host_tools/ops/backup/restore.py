@@ -6,18 +6,20 @@ from dataclasses import dataclass, replace
 
 from host_tools.client import Client, NotCommitted, Refused, settings, snapshot
 from host_tools.client.locks import marked
-from host_tools.client.reports.overview import usage_of
+from host_tools.client.reports.overview import Usage, usage_of
 from host_tools.client.reports.status import parsed
 from host_tools.client.transport.busy import TooBusy
+from host_tools.client.transport.pending import PROBLEMS
 from host_tools.config.boards import PSRAM_BYTES
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
 from host_tools.ops.backup import fencing, pauses, timings
 from host_tools.ops.backup.internal_keys import for_backup, is_internal
-from host_tools.raftlib import expiry, kv
+from host_tools.raftlib import expiry, kv, messages
 
 MAX_NAMED = 8  # keys in one message
 CAS_ATTEMPTS = 50
+FULL = PROBLEMS[messages.STATE_FULL]
 # A store may be over its capacity (raft/state/kv.py), and so may the import of an export: by the
 # slack that every node holds, short of the part in which locks have to wait. Large heaps also hold
 # the digits that numbers have gained, and a little for other growth.
@@ -111,7 +113,8 @@ class Import:
             raise Refused("the file has no keys, so --prune would delete all: add --force for that")
         self._ttls = client.ttls(b"")
         self._is_export = contents.is_export
-        self._exceeds_capacity = False
+        self._exceeds_capacity = self._is_full = False
+        self._excess = 0
         self._refuse_far_too_much()
         live = self._read(contents.prefix if prune else None)
         marks = marked(client, b"")
@@ -138,11 +141,26 @@ class Import:
 
     def apply(self, step: Step) -> None:
         """Raises Refused, NotCommitted, Unknown."""
-        self._client._session.is_restoring = self._exceeds_capacity
+        if not self._is_full:
+            try:
+                return self._write(step)
+            except NotCommitted as e:
+                if not (self._exceeds_capacity and FULL in str(e) and self._still_fits(step)):
+                    raise
+            self._is_full = True  # From now on other clients can't add to the store.
+        self._client._session.is_restoring = True
         try:
             self._write(step)
         finally:
             self._client._session.is_restoring = False
+
+    def _still_fits(self, step: Step) -> bool:
+        """For the rest of the import. Other clients may have taken room since it was planned."""
+        if not (usage := usage_of(self._client.statuses([self._client.leader]))):
+            return False
+        rest = self.steps[self.steps.index(step) :]
+        _, _, excess = _room_taken(rest, usage, len(self._client.ttls(b"")))
+        return excess <= max(SLACK_BYTES, self._excess + kv.LOCKS_BYTES)
 
     def _write(self, step: Step) -> None:
         client, key = self._client, step.key
@@ -261,26 +279,8 @@ class Import:
             raise NotCommitted("the leader has not told its room; nothing was changed; try again")
         if not (usage := usage_of(statuses)):
             return  # The leader checks each write too.
-        used, outside = usage.used, usage.outside
-        needed = limit = excess = 0
-        deadlines = len(self._ttls)
-        for step in self.steps:
-            had_code = deadlines > 0
-            deadlines += _expires(step.new) - _expires(step.old)
-            code = expiry.CODE_BYTES * ((deadlines > 0) - had_code)
-            room = usage.ram + min(outside, usage.flash)
-            outside += _outside(step.new) - _outside(step.old)
-            # The first deadline of a key is judged as if its value stayed in RAM.
-            gets_deadline = _expires(step.new) and not _expires(step.old)
-            gain = 0 if gets_deadline else usage.ram + min(outside, usage.flash) - room
-            more = step.needs + max(0, code) if step.needs else step.growth
-            wanted = used + more
-            granted = room + gain + step.allowance
-            if more > gain and wanted - granted > needed - limit:
-                needed, limit = wanted, granted
-            used += step.growth + code
-            if more > gain:
-                excess = max(excess, used - usage.ram - min(outside, usage.flash))
+        needed, limit, excess = _room_taken(self.steps, usage, len(self._ttls))
+        self._excess = excess
         self._exceeds_capacity = needed > limit
         is_growing = excess > max(0, usage.in_ram(usage.flash) - usage.ram)
         if self._exceeds_capacity and (
@@ -291,7 +291,8 @@ class Import:
     def _holds(self, excess: int) -> bool:
         """Whether the store would be the exported one, and goes on so far over its capacity."""
         final = self._entries | {step.key: step.new for step in self.steps}
-        for key in {*self._client.keys(b"")} - final.keys() - {*self.pauses, LOCK_KEY.encode()}:
+        others = {*self._client.keys(b"")} - final.keys() - {*self.pauses, LOCK_KEY.encode()}
+        for key in sorted(others):
             if not is_internal(key, self._client.get(key) or b""):
                 return False
         if excess <= SLACK_BYTES:
@@ -305,6 +306,33 @@ class Import:
         return len(heaps) == len(nodes) and all(
             free is None or free > PSRAM_BYTES for free in heaps
         )
+
+
+def _room_taken(steps: list[Step], usage: Usage, deadlines: int) -> tuple[int, int, int]:
+    """What the step that lacks the most needs, and is granted; and the peak beyond the capacity.
+
+    deadlines: how many keys expire before the first step.
+    """
+    used, outside = usage.used, usage.outside
+    needed = limit = excess = 0
+    for step in steps:
+        had_code = deadlines > 0
+        deadlines += _expires(step.new) - _expires(step.old)
+        code = expiry.CODE_BYTES * ((deadlines > 0) - had_code)
+        room = usage.ram + min(outside, usage.flash)
+        outside += _outside(step.new) - _outside(step.old)
+        # The first deadline of a key is judged as if its value stayed in RAM.
+        gets_deadline = _expires(step.new) and not _expires(step.old)
+        gain = 0 if gets_deadline else usage.ram + min(outside, usage.flash) - room
+        more = step.needs + max(0, code) if step.needs else step.growth
+        wanted = used + more
+        granted = room + gain + step.allowance
+        if more > gain and wanted - granted > needed - limit:
+            needed, limit = wanted, granted
+        used += step.growth + code
+        if more > gain:
+            excess = max(excess, used - usage.ram - min(outside, usage.flash))
+    return needed, limit, excess
 
 
 def _too_much(needed: int, limit: int) -> Refused:
