@@ -29,7 +29,7 @@ def assert_values(client, release, prefix, seen):
 
 def assert_session(client, prefix, id, number):
     """The release's client sends its last command again, as if the reply had been lost."""
-    client.put("opens", "a session")
+    client.delete("opens a session")  # An old store may fill a small board of today.
     session = client._session
     own = session.id, session._number
     session.id, session._number = id, number - 1

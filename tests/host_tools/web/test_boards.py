@@ -115,7 +115,8 @@ def test_a_board_of_another_cluster_is_no_part_of_the_picture(tmp_path: Path) ->
         ours, port = os.openpty()
         boards = Boards(
             replace(cluster, nodes={1: member}), [os.ttyname(port)],
-            lambda node, state: told.append(state), lambda node, words: told.append(words), print,
+            lambda node, state: told.append(state), lambda node, item: told.append(item.what),
+            print,
         )  # fmt: skip
         with boards:
             os.write(ours, f"[raft] n1 0000100 board mac={mac}\n".encode())
@@ -123,7 +124,7 @@ def test_a_board_of_another_cluster_is_no_part_of_the_picture(tmp_path: Path) ->
             listening = asyncio.create_task(boards.listen())
             with suppress(TimeoutError):
                 async with asyncio.timeout(patience_s):
-                    while len(told) < 2:
+                    while len(told) < 3:
                         await asyncio.sleep(0.01)
             listening.cancel()
         os.close(ours)
@@ -132,7 +133,4 @@ def test_a_board_of_another_cluster_is_no_part_of_the_picture(tmp_path: Path) ->
     asyncio.run(hear("308398000002", 1))
     assert told == []
     asyncio.run(hear("308398000001", PATIENCE_S))
-    assert told == [
-        {"role": "leader", "term": 4, "leader": 1},
-        "somebody has stopped it, by Ctrl-C",
-    ]
+    assert told == [{"role": "leader", "term": 4, "leader": 1}, "leader", "stopped"]
