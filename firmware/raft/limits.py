@@ -55,6 +55,7 @@ LOG_ANSWER_BYTES = 240 if SMALL_HEAP else 1024
 
 SHORT_BYTES = 5500  # with less, clients' code is evicted, and then their channels
 SNAPSHOT_BYTES = 6500  # to write a snapshot, or to receive one
+EARLY_SNAPSHOT_BYTES = 8000  # to begin one that the flash log doesn't need yet
 CLIENT_CODE_BYTES = 7000  # for a watch, or for an app's survey of the cluster
 VERDICT_BYTES = 6500  # for health/verdict.py with its largest part
 STATUS_BYTES = 8000  # for a status, which takes about 5,000

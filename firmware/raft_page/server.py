@@ -8,6 +8,7 @@ access.py, it keeps to these bounds:
 
     what                                 bound                     beyond it
     open connections                     3                         status 503, within about a second
+    free heap, for a new connection      8,000 bytes               503
     new connections                      10 a second               they wait
     the time for a request to arrive     3 s                       408
     its headers; its body                4,096 and 1,200 bytes     431; 413
@@ -21,6 +22,7 @@ import json
 import socket
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.loader import lacks_heap
 from raft_page.access import Access
 from raft_page.api import Api
 from raft_page.connection import HEAD, LAST_CHUNK, Connection, Refusal, chunk
@@ -29,6 +31,7 @@ MAX_CONNECTIONS = 3  # lwIP has ten sockets, and a node needs up to four
 BACKLOG = 3
 ACCEPT_MS = 100  # so it takes at most ten connections a second
 FULL_MS = 500  # for which a connection may wait for a free slot
+LEAST_HEAP = 8000  # free bytes for another connection: the node and its jobs go first
 API_FIELDS = 7  # Scripts may unpack a row of /api, so it keeps its released length.
 
 
@@ -76,7 +79,7 @@ class Server:
         sock = None
         try:
             sock, address = listener.accept()
-            if self._count < MAX_CONNECTIONS:
+            if self._count < MAX_CONNECTIONS and not lacks_heap(LEAST_HEAP):
                 self._node.task(self.page_request)
                 self._accepted.append((sock, address[0]))
                 self._count += 1

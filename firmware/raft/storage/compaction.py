@@ -27,7 +27,8 @@ When no other room is left, the node writes its snapshot five times as fast, and
 meanwhile.
 """
 
-from raft.interpreter import MAY_ADD_MACHINE, SMALL_HEAP
+from raft.interpreter import MAY_ADD_MACHINE, SMALL_HEAP, free_heap
+from raft.limits import EARLY_SNAPSHOT_BYTES
 from raft.members import MAX_BYTES
 from raft.refusals import Busy
 from raft.storage.ring import RESERVE
@@ -67,7 +68,8 @@ class Compaction:
 
     restored: whether the machine has the state of the store's snapshot, or a later one.
     wanted: an index; until a snapshot reaches it one is due, however short the log is.
-    most_entries: behind the snapshot, unless they take fewer bytes than it does.
+    most_entries: behind the snapshot, unless they take fewer bytes than it does, or the heap is
+    short, as during a resumed run.
     haste: in sixteenths, how much longer the log counts than it is. It differs between members,
     so that they don't all write a snapshot at the same time (report/incidents.py).
     make_room: None, or called before the code for a snapshot is loaded.
@@ -119,6 +121,7 @@ class Compaction:
         is_long = (store.last - snapshot.index) * sixteenths // 16 >= self.most_entries
         is_long = is_long and log_bytes // 16 * sixteenths >= snapshot.size
         if SMALL_HEAP:  # likewise: leave room for a snapshot that is broken off, and two more
+            is_long = is_long and free_heap() >= EARLY_SNAPSHOT_BYTES
             size = snapshot.size // SLICED_BYTES + 2
             is_long = is_long or used >= max(2 * size, store.sectors - RESERVE - 3 * size)
         return (is_long or used >= store.sectors * share // of) and not self._is_moving()
