@@ -28,7 +28,8 @@ from host_tools.toolchain.apps.imports import Importer
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import cache, features, page_server, shared_links
 from host_tools.toolchain.firmware.features import Features
-from host_tools.toolchain.firmware.linked_firmware import FOLLOWING, Firmware
+from host_tools.toolchain.firmware.linked_firmware import FOLLOWING, RESUMING, Firmware
+from host_tools.toolchain.firmware.module_names import file_of
 from host_tools.toolchain.memory import costs, plan
 from host_tools.toolchain.memory.plan import Plan
 from host_tools.toolchain.mpy.bytecode import Module
@@ -256,6 +257,10 @@ def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built
     has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
     min_kb = plan.min_room_kb(0 if board.is_client else own_keys + costs.EXPIRY_BYTES * has_expiry)
     running = costs.of_parts("heap", counts)
+    resuming = {}
+    if "resume" in used.timing and node.files and conflicts.may_resume(app.sources):
+        code = [node.files[file_of(name)] for name in RESUMING]
+        resuming[plan.RESUMING_ROW], _, _ = costs.of_files(code, [])
     # An app whose files only fit without the modules for sharing gets warnings in their place.
     # The one that hides the keys stays, even if the app is then refused.
     needed = sharing.needed(app.usage, bool(app.missing), board)
@@ -269,6 +274,7 @@ def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built
     memory = replace(
         memory, node=memory.node + running, counts=counts, own_keys=own_keys, min_kb=min_kb
     )
+    memory = replace(memory, modules={**memory.modules, **resuming})
     files = {**node.files, **added, **page.files, **app.files}
     symbols = Symbols({**node.symbols.functions, **page.symbols.functions}, node.symbols.texts)
     signs = tuple(sign for data in own for sign in tls.in_module(Module(data)))

@@ -8,10 +8,12 @@ from typing import Any
 
 from host_tools.client import Client, ClusterError
 from host_tools.config.secrets_file import Secrets
+from host_tools.device import heaps
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.ops.deploy.route import Options
 from tests.boards import callers, deployed
+from tests.boards.board import RELEASED_HEAP
 from tests.boards.callers import Caller
 from tests.boards.deployed import SECRETS
 from tests.boards.world import HEAP, IN_WORLD, Board, World
@@ -27,6 +29,7 @@ class Greenhouse:
     """Boards that run, each in a wall.
 
     more: files of somebody's on each. heap: of each. is_measured: see `World`.
+    With RELEASED_HEAP, they have Bluetooth's memory, as `up` installs them.
     """
 
     def __init__(
@@ -44,6 +47,8 @@ class Greenhouse:
         self.world.program = program
         settings = deployed.settings_of(app, folder)
         self.described = deployed.cluster(folder, nodes, settings, kind_name=kind)
+        for member in self.described.nodes.values() if heap == RELEASED_HEAP else ():
+            heaps.save(self.described, member, heaps.Measured(is_released=True))
         self.boards = [
             Board(self.world, node, deployed.flash(self.described, node, more), heap)
             for node in self.described.nodes
@@ -54,6 +59,7 @@ class Greenhouse:
         self.is_over = False
         callers.take_over(self.world)
         for board in self.boards:
+            board.environment["BOARD_RELEASED"] = "1" * (heap == RELEASED_HEAP)
             board.power_on()
         self.world.timeline.run_until(START_MS)
 

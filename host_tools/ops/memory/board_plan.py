@@ -1,7 +1,8 @@
 """One board's memory plan within its cluster. `add`, `up`, `deploy` and `--check` all use it.
 
 A node keeps its capacity while its app, its board and `room_kb` stay the same, so that a better
-estimate shrinks no store. A file beside cluster.toml records that capacity for each node.
+estimate shrinks no store. Only the heap that its jobs need goes first. A file beside cluster.toml
+records that capacity for each node.
 """
 
 import json
@@ -74,7 +75,8 @@ def of(described: Cluster, member: Member, built: Built) -> Plan:
         else:
             is_same = kept.inputs == inputs(built)
         if is_same:
-            plan = replace(plan, min_kb=max(plan.min_kb, kept.room_kb))
+            most_kb = plan.most_store // 1024 if plan.has_jobs else kept.room_kb
+            plan = replace(plan, min_kb=max(plan.min_kb, min(kept.room_kb, most_kb)))
     return plan
 
 

@@ -117,6 +117,13 @@ def has_positional_ttl(sources: Mapping[str, Path]) -> bool:
     return any(_Module(tree, set(), (), False).has_positional_ttl() for tree in trees)
 
 
+def may_resume(sources: Mapping[str, Path]) -> bool:
+    """For an app that is linked for resumed runs: False if it only ever passes `resume=False`."""
+    trees = (parsed(file) for path, file in sources.items() if path.endswith(".py"))
+    words = (node for tree in trees for node in ast.walk(tree) if isinstance(node, ast.keyword))
+    return {ast.unparse(word) for word in words if word.arg in ("resume", None)} != {"resume=False"}
+
+
 def parsed(file: Path) -> ast.Module:
     """Empty if it can't be read, which compiling it reports."""
     try:

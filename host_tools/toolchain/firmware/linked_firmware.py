@@ -38,6 +38,7 @@ TIME_OF_DAY, DAILY, SNTP = (
 )
 SHARING, PACER = "raft.app.schedules.sharing", "raft.app.schedules.pacer"
 RESUME, INTERVAL = "raft.app.schedules.resume", "raft.app.schedules.interval"
+RESUMING = "raft.app.schedules.replay", "raft.app.schedules.recorder"  # A takeover loads both.
 COUNTERS = "raft.state.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
 # Each is loaded and unloaded with the one module that imports it.

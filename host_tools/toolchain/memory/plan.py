@@ -18,6 +18,9 @@ SPARE_GAIN = 10_240  # The radio gets the rest, and can lend it without any risk
 UPDATE_KB = 5  # The heap borrows this much of that, so that a small update can run beside the app.
 MAX_LOAN = 13_312  # from the radio (firmware/board/memory/heap_loan.py)
 SAFE_LOAN = 11_264  # An ESP32's radio can spare this much under every MicroPython.
+# With Bluetooth's memory, the radio lends this much more to a node with jobs and a short reserve.
+# A heap that overflows would take 10 KB instead.
+JOB_LOAN = 4_096
 STACK = 6_200  # A thread's stack comes from the radio's memory too.
 IN_ROMFS = 35_000  # of the node's code
 TLS_BYTES = 32_000  # A client board that uses TLS leaves it so much of its heap.
@@ -29,12 +32,16 @@ SAFE_RESERVE: int = interpreter.SPARED_BYTES
 ERROR = 2_048  # Within this error of the sum, an app gets a warning and no refusal.
 # A status or a watch needs this much of the reserve, and the start of an update needs less.
 MIN_RESERVE: int = limits.CLIENT_CODE_BYTES + ERROR
+# Clients can wait for heap. A job and a snapshot can't, and may load their code at the same time.
+JOB_RESERVE: int = limits.SHORT_BYTES
+JOB_PARTS = "exclusive", "schedule"
 
 MIN_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB
 MODEST_ROOM_KB = 4  # Up to this, a store may count on more than the safe loan.
 FLASH_KB = 32  # for long values; a node takes less if its partition can't hold that
 NAMES_ROW, PAGE_ROW = "table of names", "server of the page"
 CLIENTS_ROW, LATER_NAMES_ROW = "watches of client boards", "later table of names"
+RESUMING_ROW = "code to resume a run"  # Most of it stays in the heap until that run ends.
 
 
 @dataclass(frozen=True)
@@ -47,6 +54,7 @@ class Plan:
     gain: int = 0
     safe_loan: int = SAFE_LOAN
     max_loan: int = MAX_LOAN
+    job_loan: int = 0
     stack: int = 0
     min_kb: int = MIN_ROOM_KB  # The store gets this much even at the cost of the reserve.
     max_kb: int = USUAL_ROOM_KB
@@ -68,7 +76,9 @@ class Plan:
     def loan(self) -> int:
         lacking_kb = self.room_kb + (RESERVE - self.free) // 1024
         for_update = min(1024 * (lacking_kb + UPDATE_KB), SPARE_GAIN, self.gain, self.safe_loan)
-        return min(max(0, 1024 * lacking_kb, for_update), self.max_loan)
+        loan = min(max(0, 1024 * lacking_kb, for_update), self.max_loan)
+        lacking = SAFE_RESERVE + 1024 * self.room_kb - self.free - loan
+        return loan + min(max(0, lacking), self.job_loan * self.has_jobs)
 
     @property
     def reserve(self) -> int:
@@ -77,18 +87,33 @@ class Plan:
 
     @property
     def is_short(self) -> bool:
-        """Whether a full store may leave no heap for a status, or none without a doubtful loan."""
-        return self.reserve < max(MIN_RESERVE, self.loan - self.safe_loan)
+        """Whether a full store may leave no heap for a status, or none without a doubtful loan.
+
+        While a run is resumed, a status can wait, and only the job has to go on.
+        """
+        usual = self.reserve + self.modules.get(RESUMING_ROW, 0)
+        return usual < max(MIN_RESERVE, self.loan - self.safe_loan)
+
+    @property
+    def has_jobs(self) -> bool:
+        """Whether it is the plan of a node that runs jobs."""
+        return bool(self.max_kb) and any(map(self.counts.get, JOB_PARTS))
+
+    @property
+    def most_store(self) -> int:
+        """What is left for the store with the largest loan, beside all that can't wait for heap."""
+        free = self.free + self.modules.get(CLIENTS_ROW, 0)  # A short heap evicts that code.
+        free += self.modules.get(LATER_NAMES_ROW, 0)  # A node may never need that.
+        return free + self.max_loan + (self.job_loan - JOB_RESERVE) * self.has_jobs
 
     @property
     def missing(self) -> int:
         """What the heap or the store lacks for the app to run; 0 if it may fit."""
         store = 1024 * self.chosen_kb or self.own_keys
-        free = self.free + self.modules.get(CLIENTS_ROW, 0)  # A short heap evicts that code.
-        free += self.modules.get(LATER_NAMES_ROW, 0)  # A node may never need that.
         # Keys beyond the smallest store have room only if they fit despite the error.
         error = ERROR if self.own_keys > 1024 * MIN_ROOM_KB else -ERROR
-        return max(0, store + error - free - self.max_loan, self.own_keys - store)
+        needed = 1024 * (self.chosen_kb or self.min_kb) if self.has_jobs else store + error
+        return max(0, needed - self.most_store, self.own_keys - store)
 
     def heap_config(self) -> dict[str, int]:
         """The keys of a board's configuration that size its heap."""
@@ -125,6 +150,7 @@ def for_board(board: Target, linked: int = 0, has_thread: bool = False) -> Plan:
     return Plan(
         node - in_flash, heap=heap + gain, gain=gain, safe_loan=safe_loan, stack=stack,
         max_kb=max_kb, chosen_kb=board.chosen_room_kb,
+        job_loan=JOB_LOAN if gain and not stack else 0,
     )  # fmt: skip
 
 

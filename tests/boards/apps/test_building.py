@@ -82,16 +82,15 @@ def test_an_app_without_a_schedule_gets_no_code_for_one(build):
     assert not [path for path, data in plain.files.items() if re.search(b"_jobs/|sntp_", data)]
 
 
-def test_a_scheduled_pump_with_a_setting_runs_even_on_a_stock_esp32(build, tmp_path):
+def test_a_scheduled_pump_runs_even_on_a_stock_esp32(build, tmp_path):
     app = """
-    seconds = node.setting("seconds", 30, min=1, max=300, unit="s")
-    relay = node.output(26, lock="pump", max_on_s=330)
+    relay = node.output(26, lock="pump")
 
-    @node.schedule("pump", every_s=600, resume=True, rotate=True)
+    @node.schedule("pump", every_s=600)
     async def water(run):
-        print("board", node.id, "waters for", seconds.value)
+        print("board", node.id, "waters for", 30)
         relay.on()
-        await run.sleep(seconds.value)
+        await run.sleep(30)
     """
 
     assert not build(app).memory.missing
@@ -101,6 +100,24 @@ def test_a_scheduled_pump_with_a_setting_runs_even_on_a_stock_esp32(build, tmp_p
 
         assert not board.ends and "Error" not in board.log.read_text()
         assert board.memory.left >= limits.RADIO_BYTES
+
+
+def test_a_schedule_that_could_not_be_resumed_for_lack_of_heap_is_refused(build, tmp_path):
+    app = """
+    relay = node.output(26, lock="pump")
+
+    @node.schedule("pump", every_s=600, resume=%s)
+    async def water(run):
+        relay.on()
+        await run.sleep(300)
+    """
+    assert memory.RESUMING_ROW not in build(app % False).memory.modules
+    assert build(app % True).memory.missing
+
+    new, stock = check(tmp_path, setting=""), check(tmp_path)
+
+    assert new.exit_code == 0 and "warning" not in new.stderr
+    assert stock.exit_code == NOT_POSSIBLE and "release Bluetooth's memory" in stock.stderr
 
 
 def test_the_keys_stay_hidden_where_the_heap_has_no_room_to_share_anything_else(build):

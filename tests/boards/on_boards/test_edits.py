@@ -9,14 +9,12 @@ from host_tools.ops.deploy.rollout import Rollout
 from host_tools.ops.deploy.route import Options
 from host_tools.ops.ota import Updater
 from host_tools.toolchain import building
-from tests.boards import fixed_paths
 from tests.boards.board import RELEASED_HEAP
 from tests.boards.deployed import SECRETS
 from tests.boards.greenhouse import Greenhouse
 
 pytestmark = pytest.mark.slow
 
-RELEASED = '{"bytes": 112000, "variant": "", "has_romfs": false, "is_released": true}'
 APP = """# "app": {{"name": "mine"}}
 import asyncio
 from raft import Node
@@ -53,12 +51,8 @@ def edit(folder, task="pass", job="pass", run="pass", is_on=False, head=""):
 
 
 @pytest.fixture
-def house(request, tmp_path, monkeypatch):
-    monkeypatch.setitem(fixed_paths.ENVIRONMENT, "BOARD_RELEASED", "1")
-    for name in "apps", "symbols":
-        (tmp_path / name).mkdir()
-    for node in 1, 2, 3:
-        (tmp_path / "symbols" / f"heap-24-0a-c4-00-00-0{node}.json").write_text(RELEASED)
+def house(request, tmp_path):
+    (tmp_path / "apps").mkdir()
     edit(tmp_path, **getattr(request, "param", {}))
     made = Greenhouse(tmp_path, 3, {}, RELEASED_HEAP, "mine")
     pass_time(made, 8)

@@ -18,6 +18,7 @@ from host_tools.ops.memory import board_plan
 from host_tools.ops.ota import UpdateError, Updater
 from host_tools.raftlib import board_requests
 from tests.boards import callers, fixed_paths
+from tests.boards.board import HEAP, RELEASED_HEAP
 from tests.boards.fill import fill_up
 from tests.boards.greenhouse import Greenhouse
 
@@ -45,10 +46,10 @@ def house(tmp_path: Path) -> Iterator[Greenhouse]:
 
 
 @contextmanager
-def pumping(folder, program):
+def pumping(folder, program, heap=HEAP):
     (folder / "apps").mkdir()
     (folder / "apps" / "pump.py").write_text(program)
-    made = Greenhouse(folder, 3, {}, app="pump")
+    made = Greenhouse(folder, 3, {}, heap, app="pump")
     try:
         while not any(job.runs for job in jobs_of(made)):
             pass
@@ -98,7 +99,7 @@ def test_the_code_for_an_update_leaves_a_margin_on_a_leader_with_the_job(
     assert min(loads)[0] >= 4000, sorted(loads)[:10]
 
 
-def test_a_full_store_with_the_capacity_of_0_5_0_leaves_room_for_updates(request, monkeypatch):
+def test_the_capacity_of_0_5_0_gives_way_to_the_job_and_to_updates(request, monkeypatch):
     monkeypatch.setitem(fixed_paths.ENVIRONMENT, "BOARD_SHOWS_LOADS", "1")  # Each load counts.
     monkeypatch.setattr(board_plan, "load", lambda *_: board_plan.Kept(5))
     house = request.getfixturevalue("house")
@@ -106,7 +107,7 @@ def test_a_full_store_with_the_capacity_of_0_5_0_leaves_room_for_updates(request
 
     for number in range(2):
         house.change(session_s=1000 + number)
-        assert [(job.problem, job.room_kb) for job in house.deploy()] == [("", 5)] * 3
+        assert [(job.problem, job.room_kb) for job in house.deploy()] == [("", 2)] * 3
 
     assert [" crash " in board.log.read_text() for board in house.boards] == [False] * 3
     assert [(job.cut, job.missed) for job in jobs_of(house)] == [(0, 0)]
@@ -178,7 +179,7 @@ def test_a_long_run_is_cut_only_on_request(
 ):
     monkeypatch.setattr(runs, "MAX_RUN_S", 2)
     program = PUMP.replace("every_s=30", f"every_s=7200, resume={resume}").replace("22", "3600")
-    with pumping(tmp_path, program) as house:
+    with pumping(tmp_path, program, RELEASED_HEAP if resume else HEAP) as house:
         holder = jobs_of(house)[0].holder
         house.change(session_s=1000)
 
