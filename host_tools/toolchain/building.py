@@ -258,8 +258,8 @@ def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built
     min_kb = plan.min_room_kb(0 if board.is_client else own_keys + costs.EXPIRY_BYTES * has_expiry)
     running = costs.of_parts("heap", counts)
     resuming = {}
-    if "resume" in used.timing and node.files and conflicts.may_resume(app.sources):
-        code = [node.files[file_of(name)] for name in RESUMING]
+    if "resume" in used.timing and conflicts.may_resume(app.sources):
+        code = [node.files[path] for path in map(file_of, RESUMING) if path in node.files]
         resuming[plan.RESUMING_ROW], _, _ = costs.of_files(code, [])
     # An app whose files only fit without the modules for sharing gets warnings in their place.
     # The one that hides the keys stays, even if the app is then refused.
