@@ -238,7 +238,7 @@ def _is_ample(memory: Plan) -> bool:
 
 def _is_cramped(memory: Plan) -> bool:
     has_little_room = memory.room_kb < plan.MODEST_ROOM_KB <= memory.max_kb and not memory.chosen_kb
-    return has_little_room or memory.reserve < plan.SAFE_RESERVE
+    return has_little_room or memory.reserve - memory.resuming < plan.SAFE_RESERVE
 
 
 def _with_firmware(app: App, used: Features, board: Target) -> Built:
@@ -257,10 +257,10 @@ def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built
     has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
     min_kb = plan.min_room_kb(0 if board.is_client else own_keys + costs.EXPIRY_BYTES * has_expiry)
     running = costs.of_parts("heap", counts)
-    resuming = {}
+    resuming = 0
     if "resume" in used.timing and conflicts.may_resume(app.sources):
         code = [node.files[path] for path in map(file_of, RESUMING) if path in node.files]
-        resuming[plan.RESUMING_ROW], _, _ = costs.of_files(code, [])
+        resuming, _, _ = costs.of_files(code, [])
     # An app whose files only fit without the modules for sharing gets warnings in their place.
     # The one that hides the keys stays, even if the app is then refused.
     needed = sharing.needed(app.usage, bool(app.missing), board)
@@ -272,9 +272,9 @@ def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built
         if not board.has_small_heap or memory.reserve >= limits.SHORT_BYTES:
             break
     memory = replace(
-        memory, node=memory.node + running, counts=counts, own_keys=own_keys, min_kb=min_kb
-    )
-    memory = replace(memory, modules={**memory.modules, **resuming})
+        memory, node=memory.node + running, counts=counts, own_keys=own_keys, min_kb=min_kb,
+        resuming=resuming,
+    )  # fmt: skip
     files = {**node.files, **added, **page.files, **app.files}
     symbols = Symbols({**node.symbols.functions, **page.symbols.functions}, node.symbols.texts)
     signs = tuple(sign for data in own for sign in tls.in_module(Module(data)))

@@ -39,7 +39,7 @@ def refusal(plan: Plan, board: Target) -> str:
             f"raise it to {enough_kb}, or remove it"
         )
     figures = ", ".join(f"{name} {size:,}" for name, size in plan.rows()[:-1])
-    figures += f", least reserve for jobs {memory.JOB_RESERVE:,}" * plan.has_jobs
+    figures += f", least reserve for jobs {memory.JOB_RESERVE + plan.resuming:,}" * plan.has_jobs
     keys = f"; {own_keys(plan)}, which have no room" if plan.own_keys and not plan.chosen_kb else ""
     return (
         f"the app is too large: {plan.missing:,} bytes of memory are missing in a heap of "

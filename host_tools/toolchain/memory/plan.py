@@ -41,7 +41,6 @@ MODEST_ROOM_KB = 4  # Up to this, a store may count on more than the safe loan.
 FLASH_KB = 32  # for long values; a node takes less if its partition can't hold that
 NAMES_ROW, PAGE_ROW = "table of names", "server of the page"
 CLIENTS_ROW, LATER_NAMES_ROW = "watches of client boards", "later table of names"
-RESUMING_ROW = "code to resume a run"  # Most of it stays in the heap until that run ends.
 
 
 @dataclass(frozen=True)
@@ -50,6 +49,7 @@ class Plan:
     modules: Mapping[str, int] = field(default_factory=dict)  # of the app
     counts: Mapping[str, int] = field(default_factory=dict)  # of the parts that the app uses
     own_keys: int = 0  # what the app's settings, readings and jobs need of the store
+    resuming: int = 0  # the code for a takeover, which holds a part of the reserve for a whole run
     heap: int = HEAP  # with the gain, and without the loan
     gain: int = 0
     safe_loan: int = SAFE_LOAN
@@ -62,8 +62,8 @@ class Plan:
 
     @property
     def free(self) -> int:
-        """What node and app leave of the heap, without a loan."""
-        return self.heap - self.node - sum(self.modules.values())
+        """What node and app leave of the heap during a resumed run, without a loan."""
+        return self.heap - self.node - sum(self.modules.values()) - self.resuming
 
     @property
     def room_kb(self) -> int:
@@ -83,16 +83,12 @@ class Plan:
     @property
     def reserve(self) -> int:
         """What stays free beside a full store."""
-        return self.free + self.loan - 1024 * self.room_kb
+        return self.free + self.resuming + self.loan - 1024 * self.room_kb
 
     @property
     def is_short(self) -> bool:
-        """Whether a full store may leave no heap for a status, or none without a doubtful loan.
-
-        While a run is resumed, a status can wait, and only the job has to go on.
-        """
-        usual = self.reserve + self.modules.get(RESUMING_ROW, 0)
-        return usual < max(MIN_RESERVE, self.loan - self.safe_loan)
+        """Whether a full store may leave no heap for a status, or none without a doubtful loan."""
+        return self.reserve < max(MIN_RESERVE, self.loan - self.safe_loan)
 
     @property
     def has_jobs(self) -> bool:

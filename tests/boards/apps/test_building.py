@@ -111,7 +111,7 @@ def test_a_schedule_that_could_not_be_resumed_for_lack_of_heap_is_refused(build,
         relay.on()
         await run.sleep(300)
     """
-    assert memory.RESUMING_ROW not in build(app % False).memory.modules
+    assert not build(app % False).memory.resuming
     assert build(app % True).memory.missing
 
     new, stock = check(tmp_path, setting=""), check(tmp_path)

@@ -32,4 +32,6 @@ def test_the_starters_node_can_grow_by_8_kb_on_a_plain_esp32(tmp_path: Path) -> 
     board = frozenset({*boards.load("esp32_generic").config(), "released"})
     plan = building.build("pump", board, tmp_path).memory
 
-    assert not replace(plan, node=plan.node + 8192, min_kb=plan.room_kb).missing
+    grown = replace(plan, node=plan.node + 8192, min_kb=plan.room_kb)
+
+    assert not grown.is_short and not grown.missing
