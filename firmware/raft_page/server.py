@@ -22,7 +22,7 @@ import json
 import socket
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.loader import lacks_heap
+from raft.loader import keep_status_code, lacks_heap, unload_idle
 from raft_page.access import Access
 from raft_page.api import Api
 from raft_page.connection import HEAD, LAST_CHUNK, Connection, Refusal, chunk
@@ -33,6 +33,15 @@ ACCEPT_MS = 100  # so it takes at most ten connections a second
 FULL_MS = 500  # for which a connection may wait for a free slot
 LEAST_HEAP = 8000  # free bytes for another connection: the node and its jobs go first
 API_FIELDS = 7  # Scripts may unpack a row of /api, so it keeps its released length.
+
+
+def _has_heap() -> bool:
+    """For another connection. The code that is kept for polls of the status makes way."""
+    if not lacks_heap(LEAST_HEAP):
+        return True
+    keep_status_code(False)
+    unload_idle()
+    return not lacks_heap(LEAST_HEAP)
 
 
 class Server:
@@ -79,7 +88,7 @@ class Server:
         sock = None
         try:
             sock, address = listener.accept()
-            if self._count < MAX_CONNECTIONS and not lacks_heap(LEAST_HEAP):
+            if self._count < MAX_CONNECTIONS and _has_heap():
                 self._node.task(self.page_request)
                 self._accepted.append((sock, address[0]))
                 self._count += 1

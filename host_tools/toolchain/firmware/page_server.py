@@ -38,7 +38,7 @@ OF_CATALOG = OF_READINGS | {"is_schedule", "page_catalog", "peer_rows", "reading
 IMPORTS = {
     "raft": {"Node"},
     "raft.interpreter": {"sleep_ms", "ticks_diff", "ticks_ms"},
-    "raft.loader": {"lacks_heap"},
+    "raft.loader": {"keep_status_code", "lacks_heap", "unload_idle"},
     "raft.requests": {"ClusterError", "NotCommitted"},
 }
 
