@@ -179,7 +179,7 @@ def test_a_long_run_is_cut_only_on_request(
 ):
     monkeypatch.setattr(runs, "MAX_RUN_S", 2)
     program = PUMP.replace("every_s=30", f"every_s=7200, resume={resume}").replace("22", "3600")
-    with pumping(tmp_path, program, RELEASED_HEAP if resume else HEAP) as house:
+    with pumping(tmp_path, program, RELEASED_HEAP) as house:
         holder = jobs_of(house)[0].holder
         house.change(session_s=1000)
 
