@@ -107,7 +107,7 @@ def test_the_capacity_of_0_5_0_gives_way_to_the_job_and_to_updates(request, monk
 
     for number in range(2):
         house.change(session_s=1000 + number)
-        assert [(job.problem, job.room_kb) for job in house.deploy()] == [("", 2)] * 3
+        assert [(job.problem, job.room_kb) for job in house.deploy()] == [("", 3)] * 3
 
     assert [" crash " in board.log.read_text() for board in house.boards] == [False] * 3
     assert [(job.cut, job.missed) for job in jobs_of(house)] == [(0, 0)]
