@@ -204,7 +204,7 @@ def replacing(raftctl, user, plug_in):
 
     # The cluster does survive another failure, which takes the new board's vote.
     user.boards.pop(0).unplug()
-    follow(user, "cas", "settings/run_s", "5", "6")
+    follow(user, "cas", "settings/run_s", "30", "6")
     assert follow(user, "get", "settings/run_s") == "6\n"
 
 
