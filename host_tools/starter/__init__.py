@@ -11,7 +11,7 @@ IGNORED = (
     "secrets.toml", "/credentials/", "/backup/", "/state/", "/symbols/", "__pycache__/",
     "raft-node.json", "raft-client.json",
     # The names that the manual suggests for keys, exports, recordings and logs
-    "raft.key", "keys.json", "saved.json", "run.html", "raft-log-*",
+    "raft.key", "keys.json", "before-removal.json", "saved.json", "run.html", "raft-log-*",
 )  # fmt: skip
 
 
