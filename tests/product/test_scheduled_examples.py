@@ -34,11 +34,11 @@ def test_the_irrigation_continues_in_the_zone_where_its_board_died(tmp_path):
     with project_of(tmp_path, IRRIGATION) as project:
 
         def open_valves():
-            return [pin for pin in (25, 26, 27, 32) if project.driving(pin, 0)]
+            return [pin for pin in (25, 26, 27, 32) if project.driving(pin)]
 
         for zone, minutes in enumerate((0.1, 0.1, 0.4, 0.1)):
             project.set(f"settings/minutes{zone}", minutes)
-        (first,) = project.wait_for(lambda: project.driving(27, 0))
+        (first,) = project.wait_for(lambda: project.driving(27))
         first.cut_power()
 
         assert project.wait_for(open_valves) == [27]
