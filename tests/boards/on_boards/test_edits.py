@@ -346,4 +346,5 @@ def test_an_abandoned_small_update_restarts_no_board_and_frees_its_heap(house, m
     house.do(measure)
 
     assert restarts(house) == [0, 0, 0]
-    assert max(before - after for before, after in zip(*heaps, strict=True)) < 2000, heaps
+    # Up to 2.1 KB stay in use after the first attempt. The update's code would add 4 KB to that.
+    assert max(before - after for before, after in zip(*heaps, strict=True)) < 3000, heaps
