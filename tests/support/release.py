@@ -8,8 +8,8 @@ import pytest
 
 from tests.support.runner.needs import lacking
 
-RELEASE_COMMIT = "27b604be"
-RELEASE_VERSION = "0.8.0"
+RELEASE_COMMIT = "a888a82f"
+RELEASE_VERSION = "0.9.0"
 
 
 def checked_out(folder: Path) -> Path:

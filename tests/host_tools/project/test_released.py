@@ -37,7 +37,7 @@ COMMANDS = {
     "credential": "--cluster --micropython --role",
     "delete": "--cluster --prefix --timeout",
     "demo": "--habit --interpreter --nodes --raw --seconds",
-    "deploy": "--at-once --backup --check --cluster --force --json --port --yes",
+    "deploy": "--at-once --backup --change-outputs --check --cluster --cut-runs --force --json --port --yes",
     "doctor": "--cluster --json --port --report",
     "erase": "--backup --port --yes",
     "export": "--cluster --output --timeout -o",
@@ -74,7 +74,7 @@ COMMANDS = {
     "status": "--check --cluster --flash --json --timeout",
     "time": "--cluster --json --set --timeout",
     "transfer": "--cluster --timeout",
-    "up": "--at-once --backup --baud --cluster --firmware --force --json --no-app --port --yes",
+    "up": "--at-once --backup --baud --change-outputs --cluster --cut-runs --firmware --force --json --no-app --port --yes",
     "view": "--browser --cluster --desk --interpreter --listen --no-browser --no-listen --nodes --port --record --slow",
     "watch": "--after --cluster --json --timeout",
 }
@@ -83,8 +83,8 @@ CLIENT = {
     "Client": "add add_member advice busy_nodes cas close cluster delete get job_history jobs keys leader local lock members pause_job promote put recover remove_member run_job short_statuses statuses stop_job timeout transfer ttls unlock unpause_job watch",
     "Watch": "advice after busy_nodes close cluster leader short_statuses timeout",
     "Copy": "",
-    "Job": "",
-    "Run": "",
+    "Job": "is_interrupted",
+    "Run": "is_interrupted min_age_s",
     "Member": "app board cache_kb is_client join mac priority role sleeps title voter",
     "Membership": "behind voters",
 }
@@ -96,13 +96,16 @@ FOR_APPS = {
     "raft.requests": "ClusterError Gone NotCommitted Unknown",
 }
 FOR_PROGRAMS = {
+    "host_tools.scenarios": "PlainRaft Scenario",
     "raft.config": "ConfigError",
     "raft.consensus.core": "Core",
     "raft.consensus.memory_log": "MemoryLog",
+    "raft.consensus.ready": "Ready",
     "raft.consensus.rpc": "COMMAND CONFIG MAX_NUMBER Message",
     "raft.members": "STANDBY founders record",
 }
 METHODS_FOR_APPS = {
+    "host_tools.scenarios.Scenario": "beat crash deliver deliver_all elect heal hold isolate leader lose release restart run say timeout win write",
     "raft.Node": "client counter deep_sleep dict exclusive from_addresses from_config health in_thread is_stopped job_control leader_only local local_age_s local_time lock machine members on_role output reading run schedule serve set_time setting status stop task utc",
     "raft.lock.Lock": "disarm left_ms",
     "raft.app.data.shared.Dict": "cas changes delete get items keys local on_change set update values",
@@ -124,9 +127,9 @@ PROJECT_ATTRIBUTES = "boards date findings has_router leader now"
 BOARD_ATTRIBUTES = "circuit has_link has_power id lines outputs"
 SIMULATE_KEYS = "faults findings seconds seeds undriven"
 EXIT_CODES = {"NEGATIVE": 1, "NOT_POSSIBLE": 2, "NOT_COMMITTED": 3, "UNKNOWN": 4}
-EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_doubted clock_refused clock_set clock_withheld crash damage failure flash_fault follower foreign forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost log_created machine_fault members moved no_loan no_sample no_winner old_copy out overfull precandidate proof reclaimed recovered repaired replaced reset restarted restored retry run_cut run_ended run_missed run_started safe_mode schedule_stopped skipped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating vote_refused voted wifi_down wifi_up wiped"
+EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_doubted clock_refused clock_set clock_withheld crash damage failure flash_fault follower foreign forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost log_created machine_fault members moved no_checkpoint no_loan no_sample no_winner old_copy out overfull precandidate proof reclaimed recovered repaired replaced reset restarted restored retry run_cut run_ended run_missed run_started safe_mode schedule_stopped skipped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating vote_refused voted wifi_down wifi_up wiped"
 STATUS_KEYS = "app applied checksum cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost long_values members node out role room silent smallest state state_version term udp uptime_ms version"
-JOB_KEYS = "boards cut done_s holder is_free is_requested is_schedule last_age_s last_board last_start_utc last_utc lock_paused_s missed name next_in_s next_utc paused_s problem reason result runs"
+JOB_KEYS = "boards cut done_s holder is_free is_interrupted is_requested is_schedule last_age_s last_board last_start_utc last_utc lock_paused_s missed name next_in_s next_utc paused_s problem reason result runs"
 DEPLOY_KEYS = "address failure flashed heap_free is_member known_faults mac micropython node port problem released removed room_kb warnings was_tried was_up wiped written"
 
 

@@ -7,7 +7,7 @@ A release empties the table.
 from collections.abc import Callable
 from typing import NamedTuple
 
-from tests.product.comparison.scenario import BOARD_FAULTS, Scenario
+from tests.product.comparison.scenario import Scenario
 
 
 class Change(NamedTuple):
@@ -24,15 +24,4 @@ class Change(NamedTuple):
         return any(f"{effect} ".startswith(f"{words} ") for words in self.effects)
 
 
-INTENDED: tuple[Change, ...] = (
-    Change(
-        "a run is cut if a takeover may have cost half of a step",
-        lambda scenario: "resume=True" in scenario.source and scenario.has(*BOARD_FAULTS),
-        ("more alarm_s cut", "less runs_done"),
-    ),
-    Change(
-        "after a start, a run waits for a sensor that fails, and so gets its result later",
-        lambda scenario: all(map(scenario.has, ("schedule", "dead sensor", "cut_power"))),
-        ("less alarm_s cut",),
-    ),
-)
+INTENDED: tuple[Change, ...] = ()

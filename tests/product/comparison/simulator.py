@@ -16,20 +16,15 @@ from typing import Any
 from host_tools.client import ClusterError, operations
 from host_tools.client.jobs import holder_of
 from host_tools.config.model import Clock
+from host_tools.device.messages.log_parser import parse
 from host_tools.folders import FIRMWARE
+from host_tools.ops.diagnosis import survey
 from host_tools.raftlib import reading_keys, requests
 from host_tools.simulation import Simulation, pins
 from host_tools.simulation.board import Board
 from host_tools.simulation.boot import Boot
 from tests.product.comparison.scenario import BOARD_FAULTS, Event, Measurements, Scenario
 from tests.product.harness.pump import Pump, cluster
-
-try:
-    from host_tools.device.messages.log_parser import parse
-    from host_tools.ops.diagnosis import survey
-except ImportError:  # The last release has them here.
-    from host_tools.device.log_parser import parse
-    from host_tools.ops import survey
 
 LEADER_POLL_MS = 250
 STATUS_S = 10

@@ -230,7 +230,7 @@ def sticks_at_times(tank, random):
 def writes(tank, random):
     """The owner writes to the lock and the records, while the lock is missing, free or held."""
     tank.install(tank.new)
-    if tank.old and tank.boards[-1].id > 10:  # Only a leader refuses.
+    if tank.old:
         tank.install(tank.old, tank.boards[-1:])
     tank.run(3)
     with tank.computer.client() as client:
