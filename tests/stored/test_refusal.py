@@ -1,14 +1,17 @@
-"""`deploy` leaves boards before 0.8.0 as they are, and names the command that upgrades them."""
+"""`deploy` leaves boards before OLDEST as they are, and names the command that upgrades them."""
 
 import re
 
 import pytest
 
 from host_tools.client import Client
-from tests.stored.images import boards_of
+from host_tools.ops.deploy.checks.old_boards import OLDEST
+from tests.stored.images import RELEASES, boards_of
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow
+
+LAST_REFUSED = RELEASES[RELEASES.index(OLDEST) - 1]
 
 
 def marks(desk):
@@ -17,7 +20,7 @@ def marks(desk):
 
 def assert_refused(done):
     assert done.returncode == 2, done.stdout + done.stderr
-    assert "older than 0.8.0" in done.stderr and "`raftctl deploy --at-once`" in done.stderr
+    assert f"older than {OLDEST}" in done.stderr and "`raftctl deploy --at-once`" in done.stderr
 
 
 def await_leader(desk):
@@ -31,7 +34,7 @@ def hide_from_network(desk):
     secrets.write_text(re.sub("[0-9a-f]{64}", "ab" * 32, secrets.read_text()))
 
 
-@pytest.mark.parametrize("release", ["0.1.0-546fdb9", "0.5.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.1.0-546fdb9", "0.5.0", LAST_REFUSED])
 def test_running_boards_are_not_even_restarted(release, tmp_path):
     with boards_of(release, tmp_path) as desk:
         await_leader(desk)
@@ -44,8 +47,9 @@ def test_running_boards_are_not_even_restarted(release, tmp_path):
 
 
 @pytest.mark.parametrize("command", ["deploy", "up"])
-def test_a_board_without_a_status_is_recognized_by_its_checkpoint(command, tmp_path):
-    with boards_of("0.7.0", tmp_path) as desk:
+@pytest.mark.parametrize("release", ["0.7.0", LAST_REFUSED], ids=["checkpoint", "code"])
+def test_a_board_without_a_status_is_recognized_by_its_flash(release, command, tmp_path):
+    with boards_of(release, tmp_path) as desk:
         (board,), before = desk.boards, marks(desk)
         hide_from_network(desk)
         firmware = ["--firmware", desk.firmware] if command == "up" else []
@@ -82,8 +86,8 @@ def test_an_old_board_that_was_another_node_is_to_be_erased(tmp_path):
         assert done.returncode == 2 and "erase" in done.stderr and "older" not in done.stderr
 
 
-def test_a_board_of_0_8_0_without_a_status_is_deployed_to(tmp_path):
-    with boards_of("0.8.0", tmp_path) as desk:
+def test_a_board_of_the_oldest_version_without_a_status_is_deployed_to(tmp_path):
+    with boards_of(OLDEST, tmp_path) as desk:
         before = marks(desk)
         hide_from_network(desk)
 

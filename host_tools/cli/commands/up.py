@@ -110,7 +110,7 @@ def up(
     pass --backup to save them first, or --yes.
 
     Running nodes restart one at a time, and never one that the majority depends on. Use --at-once
-    if old and new nodes can't work together, as with firmware before 0.8.0. A node that isn't a
+    if old and new nodes can't work together, as with firmware before 0.9.0. A node that isn't a
     member yet waits for `raftctl add`. A failure on one board doesn't stop the
     others, unless the app fails: then they keep their version. The exit status is 2 if any board
     failed.

@@ -29,7 +29,7 @@ TABLE = {
         "unreachable": "check its power and its network, or `raftctl replace` it",
         "busy": f"if that lasts, {HEAP_REMEDY}",
         "incomplete": "try again, and check its link; if `raftctl status` shows a version before "
-        "0.8.0 or none, see `raftctl manual upgrades`",
+        "0.9.0 or none, see `raftctl manual upgrades`",
         "no_member": "`raftctl add BOARD`, or delete it from the cluster's file",
         "damaged": f"keep all other voters running; {DAMAGE_MANUAL}",
         "empty": f"if its log is in another folder, start it with that; {LOG_MANUAL}",

@@ -232,7 +232,7 @@ def test_a_board_that_was_busy_during_the_survey_is_checked_for_a_foreign_log(
         3: {"role": "follower", "term": 5, "leader": 0, "last": 7, "foreign": [1, 2]},
     }
     for status in statuses.values():
-        status["version"] = "0.8.0"
+        status["version"] = "0.9.0"
     statuses[3] |= {"deployed": "a.b", "interpreter": "MicroPython 1.26.1"}
     monkeypatch.setattr(Rollout, "_replies", lambda *arguments: (parsed(statuses), {}))
 
@@ -243,18 +243,18 @@ def test_a_board_that_was_busy_during_the_survey_is_checked_for_a_foreign_log(
 
 @pytest.mark.parametrize(
     ("version", "is_old"),
-    [(None, True), ("0.5.0", True), ("0.7.0", True), ("0.8.0", False), ("0.10.0", False)],
+    [(None, True), ("0.5.0", True), ("0.8.0", True), ("0.9.0", False), ("0.10.0", False)],
 )
 @pytest.mark.parametrize("at_once", [False, True])
 def test_old_boards_are_deployed_to_only_all_at_once(roll_out, version, is_old, at_once):
     boards = Boards({1: "leader", 2: "follower", 3: "follower"})
-    boards.statuses = {1: FOLLOWER | {"version": "0.8.0"}, 2: FOLLOWER | {"version": version}}
+    boards.statuses = {1: FOLLOWER | {"version": "0.9.0"}, 2: FOLLOWER | {"version": version}}
 
     jobs = roll_out(boards, nodes=3, at_once=at_once)
 
     if is_old and not at_once:
         assert not boards.restarted and problems(jobs) == [1, 2, 3]
-        assert all("node 2 is older than 0.8.0" in job.problem for job in jobs)
+        assert all("node 2 is older than 0.9.0" in job.problem for job in jobs)
         assert "`raftctl deploy 2 --at-once`" in jobs[0].problem
     else:
         assert len(boards.restarted) == 3 and not problems(jobs)
@@ -262,11 +262,11 @@ def test_old_boards_are_deployed_to_only_all_at_once(roll_out, version, is_old, 
 
 def test_an_old_node_that_runs_without_a_cable_stops_a_deployment_at_once(roll_out):
     boards = Boards({1: "leader", 2: "follower"})
-    boards.statuses = dict.fromkeys((1, 2, 3), FOLLOWER | {"version": "0.7.0"})
+    boards.statuses = dict.fromkeys((1, 2, 3), FOLLOWER | {"version": "0.8.0"})
 
     jobs = roll_out(boards, nodes=3, at_once=True)
 
-    assert not boards.restarted and "node 3 is older than 0.8.0" in jobs[0].problem
+    assert not boards.restarted and "node 3 is older than 0.9.0" in jobs[0].problem
 
 
 def test_the_refusal_says_to_stop_an_old_node_on_a_computer(tmp_path):

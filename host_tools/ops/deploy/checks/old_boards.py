@@ -10,17 +10,55 @@ from host_tools.client.reports.status import Status, Statuses
 from host_tools.config.cluster import Cluster
 from host_tools.device.detect import Asked
 from host_tools.device.repl import Repl
+from host_tools.device.romfs import ROM
 from host_tools.ops.deploy.job import Job, NotTried
 from host_tools.raftlib import CLIENT
+from host_tools.toolchain import archive
 
-OLDEST = "0.8.0"  # of the versions that upgrade while their cluster runs
-OLD_CHECKPOINT_BYTES = 12  # of checkpoint 1, which all versions before it write (manual/storage.md)
+OLDEST = "0.9.0"  # of the versions that upgrade while their cluster runs
+OLD_CHECKPOINT_BYTES = 12  # of checkpoint 1, which versions before 0.8.0 write (manual/storage.md)
 CHECKPOINT_BYTES = """
 import esp32
 try:
     print(esp32.NVS("raft").get_blob("commit", bytearray(64)))
 except OSError:
     print(0)
+"""
+OLD_VERSIONS = ("0.8.0",)  # the releases before OLDEST that write today's checkpoint
+# How an .mpy file holds a short text: twice its length, the text, and a zero.
+OLD_VERSION_TEXTS = [b"%c%s\0" % (2 * len(one), one.encode()) for one in OLD_VERSIONS]
+CODE_BYTES = 512 << 10  # more than a node's code takes
+# A version without an archive uses the one at the root, and a board without that has ROMFS.
+HAS_OLD_VERSION = f"""
+import os
+
+def code_files():
+    try:
+        with open("versions/now") as f:
+            folder = f.readline().strip()
+    except OSError:
+        folder = ""
+    for path in (folder + {archive.PATH!r}, {archive.PATH!r}):
+        try:
+            os.stat(path)
+            return [path]
+        except OSError:
+            pass
+    try:
+        return ["{ROM}/raft/" + name for name in os.listdir("{ROM}/raft")]
+    except OSError:
+        return []
+
+def has_old_version(path):
+    data = b""
+    with open(path, "rb") as f:
+        while chunk := f.read(1024):
+            data = data[-16:] + chunk
+            if any(text in data for text in {OLD_VERSION_TEXTS!r}):
+                return True
+    return False
+
+print(any(has_old_version(path) for path in code_files()))
 """
 
 
@@ -66,7 +104,7 @@ class OldBoards:
         """The same, also for a board whose status was out of reach. Raises ReplError too."""
         node, asked = job.member.id, job.asked
         # Another node's former board is no part of this cluster, and its start will say so.
-        if node not in self._known and asked and asked.node == node and has_old_checkpoint(repl):
+        if node not in self._known and asked and asked.node == node and has_old_firmware(repl):
             running = {id: one.deployed for id, one in self._cabled.items() if one.is_running}
             self._note({node, *(id for id in running if running[id] == asked.deployed)})
             self.check()
@@ -83,12 +121,14 @@ def is_old(status: Status) -> bool:
     return _numbers(status.version or "0") < _numbers(OLDEST)
 
 
-def has_old_checkpoint(repl: Repl) -> bool:
+def has_old_firmware(repl: Repl) -> bool:
     """For a stopped node whose status was out of reach. Raises ReplError.
 
-    Its files don't name its version, but each orderly stop writes a checkpoint in its own format.
+    Its configuration doesn't name its version. But each orderly stop writes a checkpoint in its own
+    format, and its compiled code has the version as a text.
     """
-    return bool(repl.value(CHECKPOINT_BYTES) == OLD_CHECKPOINT_BYTES)
+    has_old_checkpoint = repl.value(CHECKPOINT_BYTES) == OLD_CHECKPOINT_BYTES
+    return has_old_checkpoint or bool(repl.value(HAS_OLD_VERSION, CODE_BYTES))
 
 
 def refusal(described: Cluster, old: Collection[int], has_new_nodes: bool) -> str:
