@@ -163,7 +163,7 @@ def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:
 
 
 def _steady(asks: Exchange, name: str) -> Steps[bytes]:
-    """Empty if the leader doesn't answer, or its version doesn't know the query."""
+    """Empty if the leader doesn't answer."""
     return bytes(
         (yield Request(messages.READ, requests.read(records.STEADY + name.encode()))) or b""
     )

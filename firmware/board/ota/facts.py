@@ -14,8 +14,6 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.supervision.tasks import Tasks
 
-LAYOUT = 5  # of the files (manual/storage.md)
-
 
 def as_json(tasks: "Tasks", request: int) -> bytes:
     """The reply to FACTS, BEGIN_SMALL or BEGIN.
@@ -26,9 +24,6 @@ def as_json(tasks: "Tasks", request: int) -> bytes:
     unload_idle()
     gc.collect()
     facts = {
-        "reuses": True,
-        "small": True,
-        "layout": LAYOUT,
         "heap": free_heap(),
         "interpreter": NAME,
         "mpy": sys.implementation._mpy & 0xFF,

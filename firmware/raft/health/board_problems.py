@@ -72,7 +72,7 @@ def _board_problems(board: str, one: "Summary") -> list:
 
 
 def _lacks(board: str, one: "Summary") -> list:
-    """A board of 0.8.0 names no pins."""
+    """A board names no pins between a load's repair and its next report of that proof."""
     return [
         (
             "job %s on %s" % (name, board),

@@ -130,7 +130,7 @@ class Housekeeping(Pacing):
 
     def admits(self, peer: int, claim: bytes) -> bool:
         """Whether a peer that has answered a hello belongs to this node's founding."""
-        if not claim:  # Its firmware is too old to name its founding.
+        if not claim:  # Firmware before 0.9.0 sends none to this version.
             return False
         from raft.node.founding.claims import is_familiar
 

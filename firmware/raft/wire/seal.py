@@ -40,8 +40,6 @@ SEAL_BYTES = 4 + TAG_BYTES  # of a datagram between nodes: number and tag
 # The last byte of an incarnation is VERSIONED plus the node's version of the state, plus ON_TRIAL
 # while it may be rolled back.
 VERSIONED, ON_TRIAL = 0x80, 0x20
-# In the fourth byte of an incarnation. A peer of 0.8.0 sends its claim (handshake.py) only then.
-CLAIMS = 0x80
 NONCE_BYTES = 8
 # Datagrams of one incarnation to one peer, about: two years of 16 a second. Then their numbers
 # are no small integers any more, and after four times as many there are none.
@@ -271,7 +269,6 @@ class Seal:
     def begin(self, is_on_trial=False):
         """Draw an incarnation. All peers have to be met again."""
         drawn = bytearray(nonce(self._draw))
-        drawn[3] |= CLAIMS
         drawn[-1] = VERSIONED + STATE_VERSION + ON_TRIAL * is_on_trial
         self.incarnation = bytes(drawn)
         self.sessions.clear()

@@ -30,7 +30,7 @@ class JobReport:
     @classmethod
     def parse(cls, entry: list[Any], trouble: str) -> "JobReport":
         state, retry_s, reason, *schedule = entry
-        # A board of 0.8.0 says only that it holds the lock.
+        # A job without a schedule runs whenever it holds the lock.
         has_run = state == "running" and schedule[2:3] != [None]
         return cls(
             state,

@@ -31,8 +31,7 @@ export class RunWatch {
     const holder = boards.find((board) => board.isFresh && holds(board, this.name));
     const isRecorded = state?.result === "running";
     const runS = holder?.jobs.get(this.name)?.[5];
-    // A board of 0.8.0 doesn't send those seconds.
-    const hasRun = runS === undefined ? isRecorded && state.board === holder?.id : runS !== null;
+    const hasRun = typeof runS === "number";
     const isWaiting = holder?.active.get(this.name)?.[2]; // a shared lock is taken before its run
     const runner = (isSchedule ? hasRun : !isWaiting) ? holder : undefined;
     if (at > this.boardAt) [this.board, this.boardAt] = [isRecorded ? state.board : 0, at];

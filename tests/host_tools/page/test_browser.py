@@ -178,16 +178,6 @@ def test_a_requested_run_that_has_not_started_is_named_until_one_does(browser, b
     assert browser.all(".job .outcome")[0].text == ""
 
 
-def test_a_board_of_0_8_0_runs_what_its_record_says(browser, board):
-    old = [*STATE[1][:5], {"pump": RUNS[:5]}, {}, None]
-    board.state = [STATE[0], old, ["job", "pump", STATE[-1][2] | {"result": "done"}]]
-    Owner(browser).sees(".job .pill", "idle")
-
-    board.state = [STATE[0], old, STATE[-1]]
-
-    Owner(browser).sees(".job .pill", "running on board 1")
-
-
 def test_a_stop_after_overruns_names_its_pin_and_can_be_ended(browser, board):
     board.state = [*STATE, ["exclusive", "heat", {"paused_s": None, "overrun_pin": 26}]]
 

@@ -45,7 +45,7 @@ class Control:
         lock_value = await self.read_key(self.key, began)
         try:
             steady = await self.node.client().query(STEADY + self.key, False, began)
-        except requests.NotCommitted:  # also if the leader's version doesn't know it
+        except requests.NotCommitted:
             steady = b""
         from raft.app.job_control.control import runs, with_true_ages
 

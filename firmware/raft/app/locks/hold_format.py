@@ -3,7 +3,7 @@
 Times are the seconds that are left. Any board counts them down (holds.py), so they need no common
 clock.
 
-Overruns of `max_on_s` use spare values of two fields, which boards of 0.8.0 keep and obey:
+Overruns of `max_on_s` use spare values of two fields:
 
 - The thousands of OWNER_SERIAL are the *row*: 0, or 1 + the place among its lock's outputs of the
   output that has overrun, and hasn't had a regular on-time since.

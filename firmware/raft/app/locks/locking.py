@@ -47,8 +47,8 @@ class LockLost(ClusterError):
 
 
 def _new_owner(board: int) -> bytes:
-    # Without the leading zero, boards and tools of 0.8.0 refuse commands for the job.
-    return b"%d-%010d" % (board, draw(1, (1 << 30) - 1) % 1000000000)
+    # Padded, so that all of a board's owners take the same space in the store.
+    return b"%d-%010d" % (board, draw(1, (1 << 30) - 1))
 
 
 def _release(node):

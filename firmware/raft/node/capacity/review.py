@@ -17,7 +17,6 @@ from raft.node.capacity.causes import APPLIED, EMPTIED, TICK
 from raft.node.capacity.table import (
     FLASH_MASK,
     FLASH_SHIFT,
-    KNOWS_STATE_3,
     OVERFULL,
     SMALL,
     UNKNOWN_ROOM,
@@ -137,7 +136,7 @@ def _own(node: "CapacityNode") -> tuple:
     A version on trial may be rolled back, so it promises no more than the one before has.
     """
     room = node.own_max_bytes >> 10 << 10
-    own = KNOWS_STATE_3 | SMALL * SMALL_HEAP
+    own = SMALL * SMALL_HEAP
     flash = node.own_flash_bytes >> FLASH_SHIFT
     if "trial" not in node.about:
         return own | flash, room

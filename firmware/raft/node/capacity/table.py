@@ -5,8 +5,9 @@ Behind the stamp (sessions.py), little endian:
 
     offset  size  what
     0       2     nonce: a leader drops a command that is among its newest entries already
-    2       1     flags: SMALL, OVERFULL, KNOWS_STATE_3; in the upper four bits, its room in flash
-                  for long values, in units of 8 KB (kv.py)
+    2       1     flags: SMALL, OVERFULL; in the upper four bits, its room in flash for long values,
+                  in units of 8 KB (kv.py). The two bits between are ignored: versions up to 0.9.0
+                  set them.
     3       1     255: no session has such a number
     4       1     the member's id
     5       3     its room in RAM for keys and values, in KB
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
 
 SMALL = 1  # it has a small heap, and the lower bounds that go with that
 OVERFULL = 2  # it has dropped its copy of the state (overfull.py)
-KNOWS_STATE_3 = 12  # Always set: without it, a leader of 0.8.0 refuses keys that expire.
 FLASH_SHIFT = 9  # from the upper bits of the flags to bytes
 FLASH_MASK = 0xF0
 UNKNOWN_ROOM = 1 << 29  # bytes; of a member that has announced none

@@ -54,8 +54,7 @@ MAX_BACKLOG = 16  # datagrams in a row, after which `unfinished` goes on althoug
 SHORTAGE_MS = 200  # A status waits this long for heap that a write may have taken for a moment.
 UPDATE = b"\6"  # how an admin request starts that isn't for admin.py
 MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
-# Of a request that a node sends for its app: app/data/opening.py does, and a follower of 0.8.0
-# opens a session that way. Other clients start at a random number.
+# Of a request that a node sends for its app (app/data/opening.py). Other clients start at random.
 NODES_REQUEST = 1
 # MemoryErrors in a row that end the node. A read that fails leaves its datagram in the socket, so a
 # fragmented heap would otherwise keep the node deaf to clients and hellos for ever.
@@ -274,9 +273,7 @@ class Service:
 
     def _reply_opened(self, request: Request, session: int) -> None:
         result = self._sessions.opened(session)
-        if request.number != NODES_REQUEST:
-            result = result[:1] + self._translated(result[1:])
-        self.reply(request, messages.OK, result)
+        self.reply(request, messages.OK, result[:1] + self._translated(result[1:]))
 
     def _translated(self, data: bytes) -> bytes:
         """XOR the session id with which `data` begins with the epoch, in either direction.
