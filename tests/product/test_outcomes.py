@@ -36,7 +36,7 @@ def cluster(is_small=True, released=None, edit=()):
     with site_of() as site:
         site.client.timeout = 20
         network = site.simulation.network
-        network.lost = network.late = 0  # A full store's refusal of a second copy is Unknown.
+        network.lost = network.late = 0  # The last release's leader can't settle a repeated put.
         for board in site.boards.values():
             board.has_small_heap, board.edit = is_small, edited(edit)
         if released:

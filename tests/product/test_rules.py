@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from host_tools.client import NotCommitted, Refused, Unknown, jobs
+from host_tools.client import NotCommitted, Refused, jobs
 from host_tools.folders import FIRMWARE
 from tests.product.generated.apps import App, Program, Step
 from tests.product.generated.garden import Garden
@@ -93,9 +93,7 @@ def test_a_full_store_takes_settings_and_a_pause_that_holds_through_an_outage(tm
         until(pump, pump.holder)
         pump.simulation.run(2)
         for size in 1000, 100, 1:
-            # A put that was sent again during an erase ends as Unknown.
-            is_full = pytest.raises((NotCommitted, Unknown), match="full")
-            with is_full, pump.computer.client() as client:
+            with pytest.raises(NotCommitted, match="full"), pump.computer.client() as client:
                 for number in range(100):
                     client.put(f"{size}.{number}", bytes(size))
         for value in "9", "1000":  # A setting gets its key, and grows.

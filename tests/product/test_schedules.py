@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from host_tools.client import ClusterError
+from host_tools.client import NotCommitted
 from host_tools.client.reports import schedules
 from host_tools.simulation import pins
 from tests.product.harness.mutants import edited
@@ -257,8 +257,7 @@ def test_a_full_store_stops_no_schedule_not_even_at_its_100000th_run(tmp_path):
         value = call(pump, "get", KEY)
         call(pump, "put", KEY, value.replace(b',1,"done"', b',99999,"done"')[: len(value)])
         for size in 1000, 100, 1:
-            # A put that was sent again during an erase ends as Unknown.
-            with pytest.raises(ClusterError, match="is full"), pump.computer.client() as client:
+            with pytest.raises(NotCommitted, match="is full"), pump.computer.client() as client:
                 for number in range(100):
                     client.put(f"{size}.{number}", bytes(size))
 

@@ -4,7 +4,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from host_tools.client import ClusterError
+from host_tools.client import NotCommitted
 from host_tools.ops.backup import restore
 from tests.product.harness.scenes import running, until
 
@@ -89,7 +89,7 @@ def test_sensors_vote_in_a_full_store_and_no_backup_has_their_key(tmp_path):
     with sensors(tmp_path) as (pump, boards), pump.computer.client() as client:
         assert client.keys("_sensors/") and not restore.exported(client, b"").entries
         for size in 1000, 100, 0:
-            with suppress(ClusterError):  # The refusal of a repeated request settles nothing.
+            with suppress(NotCommitted):
                 for number in range(1000):
                     client.put(f"{size}/{number}", "x" * size)
         assert number < 999

@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from host_tools.client import NotCommitted, Unknown
+from host_tools.client import NotCommitted
 from host_tools.folders import FIRMWARE
 from tests.product.generated import steps
 from tests.product.generated.apps import App
@@ -51,7 +51,7 @@ def test_a_full_store_still_counts_takeovers():
         steps._start(garden, "valve = output(4)", "await step(run, [valve], 90)")
         garden.run(3)
         for size in 1000, 100, 1:
-            with suppress(NotCommitted, Unknown), garden.computer.client() as client:
+            with suppress(NotCommitted), garden.computer.client() as client:
                 for number in range(200):
                     client.put(f"{size}.{number}", bytes(size))
         garden.inflict("cut_power", garden.holder(), 500)

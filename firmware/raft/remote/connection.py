@@ -9,7 +9,8 @@ from binascii import unhexlify
 
 from raft.interpreter import draw, ticks_diff, ticks_ms
 from raft.requests import NotCommitted, Unknown, outage, read
-from raft.state.sessions import DONE, EXPIRED_TRIES, OPEN, command, had_no_effect
+from raft.state.records import BROKEN
+from raft.state.sessions import DONE, EXPIRED_TRIES, NO_EFFECT, OPEN, command, had_no_effect
 from raft.wire import messages, udp
 from raft.wire.access import EVERYBODY, Credential
 from raft.wire.client_codec import Caller
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
 NO_LEADER = "no leader has answered in time: check the network, the nodes and the credential"
 IN_DOUBT = "the write may have happened, or still may: read the key"
+FULL = "the store is full: delete some keys"
 TIMEOUT_MS = 5000
 POLL_MS = 5  # between two checks for a reply
 FIRST_WAIT_MS, MAX_WAIT_MS = 200, 800  # for a reply, doubled with each copy
@@ -86,7 +88,16 @@ class Session:
         call, sent = self._connection.call, ticks_ms()
         try:
             for _ in range(EXPIRED_TRIES):
-                result = await call(messages.WRITE, request, began, timeout_ms, doubts)
+                try:
+                    result = await call(messages.WRITE, request, began, timeout_ms, doubts)
+                except NotCommitted as e:
+                    if not doubts or str(e) != FULL:
+                        raise
+                    # Another copy may still find room. Under the same number, either the command
+                    # or this is applied, so the result tells what has happened.
+                    payload = NO_EFFECT
+                    request = command(self.id, self.number, payload)
+                    result = await call(messages.WRITE, request, began, timeout_ms, doubts)
                 if not doubts or result[0] == DONE or len(result) > 1:
                     break
         except NotCommitted as e:
@@ -98,6 +109,8 @@ class Session:
             self.in_doubt = False
             if result[0] == DONE:
                 self.used = began
+                if payload == NO_EFFECT and result[1:] == BROKEN:
+                    raise NotCommitted(FULL)
                 return result[1:]
             self.id, self.renewals = 0, RENEWALS
             if not doubts or had_no_effect(result, abs(ticks_diff(ticks_ms(), sent))):
@@ -203,7 +216,7 @@ class Connection:
                     began, timeout_ms = ticks_ms(), TIMEOUT_MS
                 await self.pause(wait_ms)
             if status == messages.STATE_FULL:
-                raise NotCommitted("the store is full: delete some keys")
+                raise NotCommitted(FULL)
             if status == messages.BAD:
                 raise NotCommitted("the leader doesn't understand %r" % payload[:20])
             number = 0

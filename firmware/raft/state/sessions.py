@@ -66,6 +66,7 @@ OPEN = command(0, 0, b"")
 # log reaches that index, and no leader takes the number 0 from a client.
 BY_LEADER = b"\xff\xff\xff\x3f\0\0\0\0"
 # A payload that names no machine. It changes nothing in any version, and its result is BROKEN.
+# A client withdraws a command by sending this under the same number: only one of them is applied.
 NO_EFFECT = b"\xff"
 # A new leader goes on from the last time in the log. So while a key or a lock has a deadline, a
 # leader logs the time at least this often.
@@ -201,7 +202,7 @@ class Sessions:
         payload = memoryview(command)[HEADER_BYTES:]
         if session == 0:
             return number == 0 and len(payload) == 0
-        return number > 0 and self.machine.is_valid(payload)
+        return number > 0 and (payload == NO_EFFECT or self.machine.is_valid(payload))
 
     def room_for(self, command):
         """Whether `command` (a memoryview) may be logged: it has no effect on the machine, is the

@@ -323,8 +323,9 @@ class Request(Question):
             self._refused(asks, node, status, hint)
             if status == messages.REFUSED:
                 self.refusal = text(result)
-            may_have_written = self.in_doubt and self.kind != messages.READ
-            if self.refusal or status in HOPELESS and not may_have_written:
+            # A leader that doesn't understand a command can't tell what has become of a copy.
+            is_open = status == messages.BAD and self.in_doubt and self.kind != messages.READ
+            if self.refusal or status in HOPELESS and not is_open:
                 asks.tell(self, is_over=True)
 
     def _refused(self, asks: Exchange, node: int, status: int, hint: int) -> None:

@@ -12,6 +12,9 @@ import time
 from host_tools.client.transport.pending import (
     NO_EFFECT,
     OPEN_OUTCOME,
+    PROBLEMS,
+    UNCHANGED,
+    ClusterError,
     NotCommitted,
     Refused,
     Request,
@@ -19,7 +22,9 @@ from host_tools.client.transport.pending import (
     Unknown,
 )
 from host_tools.client.transport.protocol import Exchange
-from host_tools.raftlib import admin, messages, sessions
+from host_tools.raftlib import admin, kv, messages, sessions
+
+FULL = PROBLEMS[messages.STATE_FULL]
 
 
 class Session:
@@ -56,10 +61,12 @@ class Session:
             self._number += 1  # never used again: a copy may still be on its way
             data = sessions.command(self.id, self._number, payload)
             sent_at, slept_s = asks.now(), _slept_s()
-            result, was_repeated = yield from self._send(asks, data, deadline)
+            result, was_repeated, is_withdrawn = yield from self._settle(asks, data, deadline)
             self.in_doubt = False
             if result[0] == sessions.DONE:
                 self._used = began
+                if is_withdrawn and result[1:] == kv.BROKEN:
+                    raise NotCommitted(f"{FULL}; {UNCHANGED}")
                 return bytes(result[1:])
             # The session has made room for others. The command gets another one, unless an earlier
             # copy may have come before that.
@@ -69,9 +76,30 @@ class Session:
             if was_repeated and not sessions.had_no_effect(result, int(1000 * passed_s)):
                 raise Unknown(f"the client's session expired meanwhile; {OPEN_OUTCOME}")
 
-    def _send(self, asks: Exchange, data: bytes, deadline: float) -> Steps[tuple[bytes, bool]]:
+    def _settle(
+        self, asks: Exchange, data: bytes, deadline: float
+    ) -> Steps[tuple[bytes, bool, bool]]:
+        """What `_send` returns, and whether the client has tried to withdraw the command.
+
+        A full store refuses one copy, and another may still find room. So NO_EFFECT is then sent
+        under the command's number. Only one of the two is applied, and the result tells which.
+        """
+        try:
+            return *(yield from self._send(asks, data, deadline, False)), False
+        except Unknown as refusal:
+            if not str(refusal).startswith(FULL):
+                raise
+            withdrawal = data[: sessions.HEADER_BYTES] + sessions.NO_EFFECT
+            try:
+                return *(yield from self._send(asks, withdrawal, deadline, True)), True
+            except ClusterError:  # The time is over, or the leader runs 0.9.0 and refuses it.
+                raise refusal from None
+
+    def _send(
+        self, asks: Exchange, data: bytes, deadline: float, was_repeated: bool
+    ) -> Steps[tuple[bytes, bool]]:
         """The result, and whether it may be that of a later copy than the first."""
-        kind, was_repeated = messages.WRITE, False
+        kind = messages.WRITE
         if self.is_restoring:
             kind, data = messages.ADMIN, bytes((admin.RESTORE,)) + data
         for _ in range(sessions.EXPIRED_TRIES):
