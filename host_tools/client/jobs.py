@@ -228,11 +228,7 @@ def order(client: Client, name: str, pause_s: int | None, has_record: bool = Tru
         control.order_record(record := Record(value), holds, pause_s)
         return record.encoded()
 
-    try:
-        change(client, hold_key, with_order)
-    except NotCommitted:  # If a full store has no room for the key, the record alone has to do.
-        if not (holds and before.is_stored) or client.get(hold_key):
-            raise
+    change(client, hold_key, with_order)
     if before.is_stored:
         change(client, key, in_record)
     if pause_s:

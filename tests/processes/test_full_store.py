@@ -7,6 +7,8 @@ import pytest
 
 from host_tools.client import NotCommitted, Refused
 from host_tools.config.cluster import flash_kb_needed, on_free_ports
+from host_tools.ops.deploy.checks import new_jobs
+from host_tools.toolchain.analysis.estimate import describe
 from raft.consensus.membership import STEADY
 from tests.support.processes.clusters import write
 from tests.support.processes.versions import KB, Nodes, cluster_of
@@ -60,13 +62,13 @@ def cluster(tmp_path):
     return partial(cluster_of, folder=tmp_path)
 
 
-def fill_to_the_last_byte(client):
+def fill_to_the_last_byte(client, prefix="log/"):
     with pytest.raises(NotCommitted, match="no memory left"):
         for number in range(100):
-            client.put(f"log/{number}", "21.5")
+            client.put(f"{prefix}{number}", "21.5")
     with pytest.raises(NotCommitted, match="no memory left"):
         for length in range(5, 100):
-            client.put("log/0", "x" * length)
+            client.put(f"{prefix}0", "x" * length)
 
 
 def test_of_apps_that_write_at_once_only_one_that_fits_is_committed(cluster, tmp_path):
@@ -110,7 +112,9 @@ def test_a_lock_changes_hands_in_a_full_store_and_a_new_one_says_why_it_waits(cl
         nodes.kill(holder)
         until(lambda: len(nodes.printed("app: has pump", other)) > turns)
 
-        # and a job whose lock isn't in the store yet reports that once, however often it tries
+        # and a job whose lock finds even the jobs' room taken reports that once, however often it
+        # tries
+        fill_to_the_last_byte(client, "_step/")
         nodes.run(holder, app=JOB.format(name="valve"))
         reason = FULL.replace(" ", "_")
         until(lambda: nodes.printed(reason, holder))
@@ -121,9 +125,24 @@ def test_a_lock_changes_hands_in_a_full_store_and_a_new_one_says_why_it_waits(cl
         assert not nodes.printed("app: has valve")
 
         # until there is room
-        for key in client.keys("log/")[:5]:
+        for key in client.keys("_step/")[:5]:
             client.delete(key)
         until(lambda: nodes.printed("app: has valve", holder))
+
+
+def test_deploy_refuses_more_new_jobs_than_a_full_store_takes(cluster, tmp_path):
+    def errors(count):
+        jobs = f'for n in range({count}):\n    node.schedule(f"job{{n}}", every_s=60)(job)\n'
+        app = tmp_path / "jobs.py"
+        app.write_text(JOB.format(name="pump").replace("node.run()", f"{jobs}node.run()"))
+        return new_jobs.errors(nodes.cluster, [describe(app, {}, 1)])
+
+    with cluster(1, state_kb=2) as nodes:
+        nodes.run(1)
+        assert not errors(2)
+        fill_to_the_last_byte(nodes.client)
+
+        assert not errors(1) and "delete some keys" in errors(2)[0]
 
 
 def test_an_overfull_node_with_the_highest_priority_leads_only_when_it_has_room(tmp_path):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from host_tools.client import ClusterError
+from host_tools.client import NotCommitted
 from host_tools.ops.diagnosis import verdict
 from host_tools.simulation import pins
 from tests.product.harness.scenes import SIX, running, said, until
@@ -312,10 +312,9 @@ def test_a_shared_lock_that_a_full_store_refuses_makes_its_run_late(tmp_path):
     with running(tmp_path, program, 1, date=SIX - 30) as pump:
         pump.simulation.run(10)
         for size in 900, 60, 1:
-            # If the client has repeated the refused request, it can't rule an effect out.
-            with pytest.raises(ClusterError, match="full"), pump.computer.client() as client:
+            with pytest.raises(NotCommitted, match="full"), pump.computer.client() as client:
                 for number in range(1000):
-                    client.put(f"{size}/{number}", "x" * size)
+                    client.put(f"_step/{size}/{number}", "x" * size)  # It takes the jobs' room too.
         pump.simulation.run(115)
 
         assert troubles(pump) == {"late"}

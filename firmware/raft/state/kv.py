@@ -71,11 +71,13 @@ NUMBERS_BYTES = 24  # most that a number takes more in the store than in its com
 BUCKET_BYTES = 256  # of the capacity, for each bucket of the index
 MAX_BUCKETS = 65530 if IS_CPYTHON else 2040  # MicroPython needs their list in one block of heap.
 # Every node holds this much more than its capacity: commands are admitted while others are under
-# way, and counters and locks grow in a full store.
+# way, and counters, locks and the keys of jobs grow in a full store.
 SLACK_BYTES = 3072
-SETTINGS_BYTES = 512  # the start of that, which keys under `settings/` and `_hold/` may take
+SETTINGS_BYTES = 512  # the start of that, which keys under `settings/` may take
+JOB_BYTES = 2048  # the start of that, which the keys of jobs may take
 LOCKS_BYTES = 256  # its end, in which no free lock is taken
 
+_JOB_KEYS = b"/_again/_clock/_hold/_jobs/_last/_on/_proof/_runs/_step/"  # by their first parts
 _NOTHING = b""
 _NO = b"\0"
 _YES = b"\1"
@@ -130,6 +132,7 @@ class KeyValue:
 
         A full store takes whatever doesn't make it grow. It also lets a counter count and a lock
         change hands. Only so many free locks as would use up SLACK_BYTES can't be taken together.
+        The keys of jobs may go JOB_BYTES beyond the capacity, where no other key can take the room.
         """
         kind, end = payload[0], 2 + payload[1]
         if kind == DELETE or kind == UNLOCK:
@@ -142,7 +145,12 @@ class KeyValue:
         if kind > CAS and old and size_of(old) >= end:
             is_at_limit = SLACK_BYTES - LOCKS_BYTES < -free <= SLACK_BYTES
             return kind == ADD or b" " in old[end - 1 :] or not is_at_limit
-        free += SETTINGS_BYTES * (head.startswith(b"settings/", 1) or head.startswith(b"_hold/", 1))
+        # A job's lock may have any name, but its owner starts with a board's id (locking.py).
+        is_of_board = kind == LOCK and bytes(payload[end + 1 :]).split(b"-")[0].isdigit()
+        if is_of_board or b"/" + head[1:].split(b"/")[0] + b"/" in _JOB_KEYS:
+            free += JOB_BYTES
+        elif head.startswith(b"settings/", 1):
+            free += SETTINGS_BYTES
         return self._needed(payload, old) <= max(0, free)
 
     def _needed(self, payload, old) -> int:

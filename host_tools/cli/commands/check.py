@@ -29,7 +29,7 @@ def report(described: Cluster, as_json: bool, force: bool = False) -> None:
         if any(
             not n.mac or symbols.exist(described.folder, n.id) for n in described.nodes.values()
         ):
-            apps.refuse_stored_settings(described)
+            apps.refuse_for_the_store(described)
     except BuildError as e:
         raise Failure(f"{e}: correct it, and check again", NOT_POSSIBLE) from e
     rows = [_as_object(build) for build in builds]

@@ -20,7 +20,7 @@ def saved(values: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
             found[key] = _longer(None, value)
     for key, value in values.items():
         if key.startswith(ledger.PREFIX) and (record := schedules.record(value)):
-            # A pause may stand only in the record: in a full store, or if 0.4.0 has stored it.
+            # A pause may stand only in the record: if an earlier release has stored it.
             hold_key = hold_format.hold_key(key.removeprefix(ledger.PREFIX))
             paused_s, held_s = record.paused_s, length_s(found.get(hold_key))
             if not held_s or paused_s > held_s + LAG_S:

@@ -72,9 +72,9 @@ def deploy(
     with user.reporting() as report:
         flashed = flash_blank_boards(checked, secrets, options, report)
 
-    # 4. Check the apps against each other, the stored settings and the boards' memory.
+    # 4. Check the apps against each other, the store and the boards' memory.
     apps.refuse_unequal_machines(described)
-    apps.refuse_stored_settings(described)
+    apps.refuse_for_the_store(described)
     for line in apps.warnings(described, options.is_flashing):
         user.warn(line)
 

@@ -24,7 +24,6 @@ const REASONS = [
   [/^pin (\d+) had no proof for most of a step$/, "pin $1 was on, but its load hardly ran"],
   [/^a takeover may have cost most of a step$/, "it was interrupted, and most of a step may be missing"],
   [/^a step fell short on an earlier board$/, "a step didn't get its time"],
-  [/^the store has no room to count takeovers$/, "it was interrupted, and a full store couldn't save what is missing"],
   [/^pin (\d+) can't get its marked step again$/, "it was interrupted, and pin $1 couldn't safely run again"],
   [/^its (shared )?lock (was|is) paused$/, "what it shares with other jobs $2 paused"],
   [OUTAGE, "too few boards are in touch with each other"],

@@ -81,17 +81,14 @@ def test_the_owner_replaces_a_pause_that_the_app_has_stored_meanwhile(node):
     assert give(node, "state").items() >= expected.items()
 
 
-def test_in_a_full_store_the_record_alone_has_the_pause(node):
-    node[b"_jobs/a"], node.faults[b"_hold/a"] = record_of().encoded(), [FULL]
-
-    give(node, "pause", 5)
-
-    assert give(node, "state")["paused_s"] == 5
-
-
 @pytest.mark.parametrize(
     "record, holds, error",
-    [(record_of(), None, OUTAGE), (record_of(), hold_value(), FULL), (None, None, FULL)],
+    [
+        (record_of(), None, OUTAGE),
+        (record_of(), None, FULL),
+        (record_of(), hold_value(), FULL),
+        (None, None, FULL),
+    ],
 )
 def test_a_pause_that_was_not_stored_raises(node, record, holds, error):
     node[b"_jobs/a"], node[b"_hold/a"] = record and record.encoded(), holds

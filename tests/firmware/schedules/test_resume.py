@@ -123,7 +123,7 @@ def test_where_a_run_goes_on(node, schedule, function, done_s, place, max_on_s, 
         ([12], [2, 9, 0, 0, 0, 1, 0], False, 0, 20, "done"),
         ([12], [2, 1, 11000, 0, 0, 0, 0], False, 0, 29, "done"),  # A board has given way.
         ([12], [2, 1, 0, 0, 0, 0, 0], True, 0, 20, "done"),
-        ([12], None, True, 0, 20, "cut"),
+        ([12], None, True, 0, 20, "done"),  # The next booking stores the tally.
         ([34], None, False, 20, 24, "done"),
         ([34], None, False, 25, 0, "cut"),
     ],
@@ -141,6 +141,16 @@ def test_the_records_must_prove_half_of_a_step(
     node.finish(run.perform(lambda run: run.sleep(30)))
 
     assert (run.result, run.seconds() - run.lost_ms // 1000) == (result, known_s)
+
+
+def test_a_place_is_stored_only_after_the_tally(node, schedule):
+    run = having(run_of(schedule), _place=[1, 1, 1, 1, 30000, 30000])
+    node.faults[b"_again/a"] = [FULL]
+
+    node.finish(run.book(0))
+    assert b"_step/a" not in node.sent
+    node.finish(run.book(0))
+    assert b"_step/a" in node.sent
 
 
 def test_a_shortfall_is_stored_for_the_next_board(node, schedule):

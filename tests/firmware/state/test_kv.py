@@ -259,6 +259,23 @@ def test_a_full_machine_takes_what_does_not_make_it_grow() -> None:
             assert not machine.room_for(command)
 
 
+def test_only_the_keys_of_jobs_go_so_far_beyond_the_capacity() -> None:
+    machine = empty(0)
+    for key in b"_jobs/a", b"_runs/a", b"_on/0/a", b"_proof/26/a", b"_clock":
+        assert machine.room_for(memoryview(requests.put(key, bytes(645))))
+    assert machine.room_for(memoryview(requests.lock(b"pump", b"3-0123456789", 10)))
+    for key in b"_job", b"_jobs_a", b"/a", b"a/_jobs/a", b"settings/a":
+        assert not machine.room_for(requests.put(key, bytes(645)))
+    assert not machine.room_for(requests.lock(b"door", b"pump-3", 10))
+
+    count = 0
+    while machine.room_for(requests.put(b"_step/%d" % count, b"")):
+        machine.apply(requests.put(b"_step/%d" % count, b""), NOW)
+        count += 1
+
+    assert kv.JOB_BYTES - 60 < machine.default.used <= kv.JOB_BYTES
+
+
 def test_what_is_committed_is_applied_even_beyond_the_limit() -> None:
     machine = empty(10)
 

@@ -99,22 +99,11 @@ async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool)
             _require_started(handle, pause_s is not None and _is_job(handle, value))
         holds = fields_in(value, NO_HOLDS) or first_holds(record.paused_s)
         order_holds(holds, pause_s, handle.is_owner)
-        if await _swap_holds(handle, began, value, holds, record.is_stored):
+        if await _swap(handle, began, key, value, encoded_holds(holds)):
             if record.is_stored:
                 await _change_record(handle, began, order_record, holds, pause_s)
             return stoppable(record)
     raise NotCommitted(CONTENDED)
-
-
-async def _swap_holds(
-    handle: "Control", began: "Ticks", value: "bytes | None", holds: list, has_record: bool
-) -> bool:
-    try:
-        return await _swap(handle, began, hold_key(handle.key), value, encoded_holds(holds))
-    except NotCommitted as e:
-        if value or e.is_outage or not has_record:
-            raise
-        return True  # A full store has no room for the key, and the record alone has to do.
 
 
 async def _change_record(

@@ -1,9 +1,8 @@
 """What an owner or an app can do with a job: read its runs, start one, stop one, and pause it.
 
 A command changes the job's holds (locks/hold_format.py) and then a schedule's record, each by
-compare-and-set. The holder follows within a second. The record has the order too, since a full
-store may have no room for the holds. raftctl and the Python clients share the functions; apps get
-controller.py.
+compare-and-set. The holder follows within a second. raftctl and the Python clients share the
+functions; apps get controller.py.
 """
 
 import struct

@@ -54,7 +54,7 @@ async def review(job: "Job", value: "bytes | None", paused_s: int) -> None:
     unstable_s = _share_instability(job, known_s)
     shared_id = await _review_lock(job) if job.state == "running" else job.holds[LOCK_ID]
     if is_new_holder and (value is None or paused_s and not job.paused_s):
-        # This reserves the key before the store is full, and adopts a pause of an earlier version.
+        # The key marks the lock as a job's, and adopts a pause that only the record has.
         holds = first_holds(paused_s)
     elif job.clock_ms() // 1000 >= job.review_at_s:
         holds = _counted_down(job)

@@ -35,8 +35,7 @@ async def count_takeover(run: "ResumableRun", step_start_ms: int) -> None:
         run.lost_ms = ttl_ms
     run.lost_ms += max(0, run.slept_ms - max(run.slept_ms - ttl_ms, step_start_ms, run.counted_ms))
     run.counted_ms = run.slept_ms
-    if not (await run.job.try_put(key, padded(run.tally(), TALLY_SIZE)) or tally):
-        run.fall_short("the store has no room to count takeovers")
+    await run.job.try_put(key, padded(run.tally(), TALLY_SIZE))  # If this fails, `book` repeats it.
 
 
 class Losses:

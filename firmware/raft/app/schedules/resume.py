@@ -5,8 +5,7 @@ Each call of `sleep` is a *step*. The run keeps three things in the store (ledge
 - Its progress in seconds. It books that `ttl_s` ahead, and never sleeps beyond what is booked.
 - Its *place*: which step is under way, how long that is, at which progress it ends, and the
   *trail*, which is a checksum of the outputs that were on in each step so far.
-- Its *tally*: what takeovers have cost it, and whether it can still be done (losses.py). The first
-  board stores that too, so that the key is there before the store is full.
+- Its *tally*: what takeovers have cost it, and whether it can still be done (losses.py).
 
 The next board goes on from there (replay.py). A step is recorded within a second of its start. If
 its board fails before that, the next one skips the booked time from the following steps.
@@ -62,7 +61,7 @@ class ResumableRun(Run):
         if tally != self._tally:
             if await self.job.try_put(AGAIN_PREFIX + self.job.key, padded(tally, TALLY_SIZE)):
                 self._tally = tally  # type: ignore[assignment, unused-ignore]
-        if place != self._stored:  # In a full store the run goes on, but it may not be resumable.
+        if place != self._stored and self._tally:  # No run is resumed without its tally.
             if await self.job.try_put(PLACE_PREFIX + self.job.key, padded(place, PLACE_SIZE)):
                 self._stored = place
 

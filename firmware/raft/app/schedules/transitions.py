@@ -4,9 +4,19 @@ Each function takes the schedule.Schedule.
 """
 
 from raft.app.locks.hold_format import SERIES_S
-from raft.app.schedules.ledger import ALL_DONE_S, FOREIGN
+from raft.app.schedules.ledger import (
+    AGAIN_PREFIX,
+    ALL_DONE_S,
+    FOREIGN,
+    NO_PLACE,
+    NO_TALLY,
+    PLACE_PREFIX,
+    PLACE_SIZE,
+    TALLY_SIZE,
+)
 from raft.loader import keep, unload_idle
 from raft.requests import ClusterError
+from raft.state.padded import padded
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -18,6 +28,7 @@ if TYPE_CHECKING:
     from raft.app.schedules.run import Run
     from raft.app.schedules.schedule import Schedule
 
+RUN_KEYS = (AGAIN_PREFIX, NO_TALLY, TALLY_SIZE), (PLACE_PREFIX, NO_PLACE, PLACE_SIZE)
 START_S = 7  # beside `late_s`, within which the record of a start is in time
 RESTORED = (
     1_000_000  # An import raises fencing numbers by that much (host_tools/ops/backup/fencing.py).
@@ -94,7 +105,7 @@ def announce(schedule: "Schedule", old: "Record", record: "Record") -> None:
 
 
 async def report(schedule: "Schedule", record: "Record") -> None:
-    """Bring the history up to that record."""
+    """Bring the history up to that record. A new schedule thereby gets all of its keys."""
     run, schedule.reported = schedule.view.run, record.outcome()
     try:
         unload_idle()
@@ -102,8 +113,12 @@ async def report(schedule: "Schedule", record: "Record") -> None:
         unload_idle()  # The write needs the heap that the recorder has taken.
         if command:
             await schedule.job.node.lock_session().command(command)
+        if record.result == "new" and schedule.run_type.IS_RESUMABLE:
+            # The room for jobs beyond a full store's capacity is too small for many schedules.
+            for prefix, blank, size in RUN_KEYS:
+                await schedule.job.swap(prefix + schedule.job.key, None, padded(blank, size))
     except (ClusterError, MemoryError):
-        pass  # as in a full store: the schedule goes on without a history
+        pass  # The schedule goes on, and the next report makes up for it.
 
 
 def _prepare(schedule: "Schedule", run: "Run | None") -> "Awaitable[Buffer | None]":

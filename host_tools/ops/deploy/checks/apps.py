@@ -14,7 +14,7 @@ from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
-from host_tools.ops.deploy.checks import hazards, key_warnings
+from host_tools.ops.deploy.checks import hazards, key_warnings, new_jobs
 from host_tools.ops.deploy.checks import settings as stored_settings
 from host_tools.ops.memory import board_plan, capacity, memory_advice
 from host_tools.toolchain import building
@@ -180,10 +180,11 @@ def try_out(described: Cluster, dry_run: DryRun, force: bool) -> tuple[Cluster, 
     return described, [*mistakes, *warned]
 
 
-def refuse_stored_settings(described: Cluster) -> None:
-    """Raises Refused if the new apps couldn't read a stored value."""
+def refuse_for_the_store(described: Cluster) -> None:
+    """Raises Refused if the new apps couldn't read a stored value, or store their jobs' keys."""
     with suppress(BuildError):  # that node's job reports it
-        if errors := stored_settings.errors(described, _apps(described).values()):
+        apps = _apps(described).values()
+        if errors := stored_settings.errors(described, apps) + new_jobs.errors(described, apps):
             raise Refused("\n".join(errors))
 
 
