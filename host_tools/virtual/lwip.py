@@ -17,7 +17,7 @@ import sys
 import time
 
 MAILBOX = 6  # DEFAULT_UDP_RECVMBOX_SIZE
-DATAGRAM_BYTES = 1792  # of ESP-IDF's heap for each unread datagram, however short
+DATAGRAM_BYTES = 2600  # of ESP-IDF's heap for each unread datagram; up to MicroPython 1.28, 1,830
 DRIVER_BUFFERS = 10  # frames that the radio receives while a flash operation halts all tasks
 MOST_BYTES = 1472  # one Ethernet frame's
 ARP_QUEUE = 3

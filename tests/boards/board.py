@@ -64,7 +64,8 @@ class Memory(NamedTuple):
     """In bytes (micropython/memory.py).
 
     heap: of Python. left: in one piece beside it, for the radio. lives: in use in the heap, and
-    most: at any time. all: that the interpreter really has for the heap. The rest are counts
+    most: at any time. all: that the interpreter really has for the heap. least_left: the lowest
+    `left`. regrown: by how much the heap has grown after the first time. The rest are counts
     (micropython/wear.py).
     """
 
@@ -73,6 +74,8 @@ class Memory(NamedTuple):
     lives: int
     most: int
     all: int = 0
+    least_left: int = 0
+    regrown: int = 0
     nvs_handles: int = 0
     timer_starts: int = 0
     sockets: int = 0

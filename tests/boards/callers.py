@@ -123,7 +123,7 @@ class Socket:
 
     def recvfrom(self, most: int) -> tuple[bytes, tuple[str, int]]:
         if not self._letters:
-            self._is_waited_for = True
+            self._caller, self._is_waited_for = _own.caller, True
             self._caller.wait(max(1, self._ms))
             self._is_waited_for = False
         if not self._letters:

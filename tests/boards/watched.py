@@ -1,14 +1,13 @@
 """What a board of a world (world.py) has said, and how its memory was, over all its lives."""
 
+import sys
+
 from host_tools.device.messages.log_parser import LogParser as Line
-from host_tools.toolchain.memory import plan as memory
 from host_tools.toolchain.symbols import Symbols
 from tests.boards.board import Memory
 from tests.boards.world import Board
 from tests.cluster.scenario import Checker
 
-# After its first growth, with the largest loan: the next one would take what the radio needs
-MOST_HEAP = memory.HEAP + memory.MAX_LOAN + 100
 RADIO_LEAST = 10000  # as in micropython/memory.py
 
 LAST = 12  # lines that are shown of a board that has failed
@@ -23,7 +22,8 @@ class Watched:
     def __init__(self, board: Board, symbols: Symbols, checker: Checker | None = None) -> None:
         self._checker = checker or Checker()
         self.board = board
-        self.memory = Memory(0, MOST_HEAP, 0, 0)
+        self.memory = Memory(0, sys.maxsize, 0, 0)
+        self.growth = 0  # of its heap, after the first time: that takes what the radio needs
         self.elections = 0  # that it has won
         self.snapshots = 0  # that it has caught up by
         self._own = 0  # index of the one that it has started with
@@ -67,15 +67,15 @@ class Watched:
             what = "failure" if is_failure else item.what
             self._checker.see(self.board.id, what, item.facts, self._symbols.read(item).text)
         seen, worst = self.board.memory, self.memory
-        heap, left = max(seen.heap, worst.heap), min(seen.left, worst.left)
+        self.growth = max(self.growth, seen.regrown)
+        heap, left = max(seen.heap, worst.heap), min(seen.least_left, worst.left)
         self.memory = Memory(heap, left, seen.lives, max(seen.most, worst.most), seen.all)
 
     @property
     def problems(self) -> list[str]:
         found = [f"its interpreter ended {end}" for end in self.board.ends]
-        is_released = self.board.environment.get("BOARD_RELEASED")  # Its heap is larger.
-        if self.memory.heap > MOST_HEAP and not is_released:
-            found.append(f"its heap has grown to {self.memory.heap} bytes")
+        if self.growth:
+            found.append(f"its heap has grown by {self.growth} bytes, to {self.memory.heap}")
         if self.memory.left < RADIO_LEAST:
             found.append(f"its radio is deaf, with {self.memory.left} bytes left")
         return self._checker.problems + [f"node {self.board.id}: {problem}" for problem in found]

@@ -258,6 +258,7 @@ def charged(load):
     def load_and_charge(path, mode):
         if path.endswith(".mpy"):
             world.charge(IMPORT_US)
+            sockets.memory.look()  # This import may unload the code of the last one.
         return load(path)
 
     return load_and_charge

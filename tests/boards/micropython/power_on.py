@@ -390,7 +390,7 @@ def have_memory(file):
     """From now on it is that of a board, for its heap and its radio."""
     load = builtins.__import__
     memory = sockets.memory = chip.memory = Memory(file)
-    sys.modules["gc"] = Module(gc, mem_alloc=memory.used, mem_free=memory.free)  # type: ignore[assignment]
+    sys.modules["gc"] = Module(gc, mem_alloc=memory.shown, mem_free=memory.free)  # type: ignore[assignment]
 
     def load_and_look(name, globals=None, locals=None, names=None, level=0):
         if level:  # MicroPython would start from this module; only asyncio has such imports
@@ -468,4 +468,5 @@ def main():
     repl(is_raw)
 
 
-main()
+if not hasattr(__import__("__main__"), "CALLS_MAIN"):
+    main()

@@ -101,6 +101,7 @@ class Datagrams(io.IOBase):
 
     def bind(self, to):
         memory.look()  # a node that opens has loaded its app
+        memory.join()
         self._inner.bind(_raw((address, to[1]) if to[0] == ANY else to))
 
     def _is_cut_off(self):
