@@ -27,7 +27,7 @@ _FOLDER = const((0x4000, 0, 0, 0, 0, 0, 0, 0, 0, 0))
 def callback(*args: object) -> object:
     """Does nothing. As `ilistdir` it shows an empty folder to an app that walks all files.
 
-    `load` calls whatever has this name: on a running board, `before_load` of raft/loader.py.
+    `load` calls whatever has this name: on a running board, `make_room` of raft/heap_gate.py.
     """
     return iter(())
 
@@ -60,7 +60,6 @@ def stat(path: str) -> tuple:
 
 def load(path: str, *args: object) -> Stream:
     """Open that file for reading. Raises ImportError for a missing module, and else OSError."""
-    callback()
     wanted = crc32(path)
     file.seek(-_SLOT_BYTES * (1 + (wanted & _SLOT_MASK)), _FROM_END)
     stream = Stream()
@@ -69,6 +68,7 @@ def load(path: str, *args: object) -> Stream:
         if not found:
             raise ImportError(path) if path.endswith(".mpy") else OSError(_ENOENT)
         if found == wanted:
+            callback((stream.stop - stream.start) * path.endswith(".mpy"))
             return stream
         file.seek(-2 * _SLOT_BYTES, 1)
 

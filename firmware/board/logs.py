@@ -15,43 +15,28 @@ The oldest lines are dropped first, but those of an election are set aside until
 """
 
 import builtins
-import gc
 import struct
 
 from board.record import FAILURE_FILE
-from raft.interpreter import draw, free_heap, ticks_diff, ticks_ms
-from raft.limits import LOG_ANSWER_BYTES, LOG_BYTES, SHORT_BYTES
-from raft.loader import keep_status_code, unload_idle
-from raft.wire.board_requests import FAILURE
+from raft.heap_gate import tenants
+from raft.interpreter import draw, ticks_diff, ticks_ms
+from raft.limits import LOG_ANSWER_BYTES, LOG_BYTES
+from raft.wire.board_requests import BUSY, FAILURE
 
-BUSY = b"-busy"
 LINE_BYTES = 200  # a longer line is cut
 AROUND_BYTES = 24  # of heap for each line, beside its text
 IDLE_MS = 10000  # without an order: then nobody reads any more
 GAP_MS = 30  # between two answers, at least
 ELECTION = b" precandidate candidate leader follower voted vote_refused no_winner "
 MAX_SAVED = 8  # lines of elections
-MIN_FREE_BYTES = 4096  # With less heap, even those are dropped.
 
 _print = print
 
 
-def answer(tasks, order: bytes):
-    """tasks: the board's tasks.Tasks."""
-    return tasks.log.answer(order) if follow(tasks) else BUSY
-
-
-def follow(tasks) -> bool:
-    """Keep the lines from now on, unless the heap is short; whether they are kept."""
-    if not tasks.log:
-        keep_status_code(False)  # A status just before, or an open page, would keep it loaded.
-        unload_idle()
-        gc.collect()
-        free = free_heap()
-        if free is not None and free < SHORT_BYTES + LOG_BYTES:
-            return False
-        tasks.log = Log(tasks)
-    return True
+def follow(tasks) -> "Log":
+    """Keep the lines from now on. The heap's gate has admitted that. tasks: the board's Tasks."""
+    tasks.log = Log(tasks)
+    return tasks.log
 
 
 class Log:
@@ -72,7 +57,8 @@ class Log:
         self._asked = ticks_ms()
         node = tasks.node
         self._write = node.events.write
-        node.events.write, node.evict = self._take_event, self._give_way
+        node.events.write, self._tenant = self._take_event, self._evict
+        tenants.append(self._tenant)
         builtins.print = self._take_print  # type: ignore[assignment, unused-ignore]
         tasks.parts.append(self)
 
@@ -80,21 +66,22 @@ class Log:
         if ticks_diff(ticks_ms(), self._asked) > IDLE_MS:
             self.close()
 
-    def _give_way(self) -> None:
-        """The heap is short. An election is when that happens, and when the lines matter most."""
-        try:
+    def _evict(self) -> bool:
+        """A tenant of the heap's gate. The lines of an election matter most, so they go last."""
+        if self._lines:
             self._drop_to(0)
-        except MemoryError:
-            return self.close()
-        gc.collect()
-        if self._tasks.node.core.leader and not self._saved or free_heap() < MIN_FREE_BYTES:
+        elif self._tasks.log is self:
             self.close()
+        else:
+            return False
+        return True
 
     def close(self) -> None:
         tasks = self._tasks
         builtins.print = _print
         tasks.node.events.write = self._write
-        tasks.log = tasks.node.evict = None
+        tasks.log = None
+        tenants.remove(self._tenant)
         tasks.parts.remove(self)
         self._lines.clear()
 

@@ -11,6 +11,7 @@ import machine
 
 from board.record import RECORD_BYTES
 from board.supervision.safe_mode import RTC
+from raft.heap_gate import LOGS, admits
 from raft.interpreter import sleep_ms
 
 # In place of the record of Lives: MAGIC, whether `raftctl logs` has read, the length of what the
@@ -34,7 +35,7 @@ def woken() -> tuple:
 
 def follow_again(node, tasks) -> None:
     """Whoever has read the log before the sleep gets this life's from its beginning."""
-    if tasks.lives.is_followed:
+    if tasks.lives.is_followed and admits(LOGS):
         from board.logs import follow
 
         follow(tasks)

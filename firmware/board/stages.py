@@ -11,6 +11,7 @@ from board.memory.heap import collections
 from board.radio.health import Health
 from board.record import FAILURE_FILE
 from board.storage.checkpoint import save_checkpoints
+from raft.heap_gate import footprints, make_room, tenants
 from raft.interpreter import (
     APP_CREATES_TASKS,
     IS_CLIENT,
@@ -29,7 +30,6 @@ from raft.loader import (
     MAKING_CODE,
     NODE_START_CODE,
     START_CODE,
-    before_load,
     end_stage,
     free_code,
 )
@@ -56,13 +56,15 @@ async def open_node(board: "Board", node: "Node", has_app: bool) -> None:
     parts = _start_parts(board, node)
     if not (APP_CREATES_TASKS and node.core):  # see board/app/hosted.py
         _open_log(board, node)  # The radio joins its network meanwhile.
-    health = _watch_links(board, node)
+    _watch_links(board, node)
     await _wait_for_network(board, node)
     is_chip = WAKES_LATE and free_heap() is not None
     if is_chip:
-        _limit_pauses(node, health)
+        _limit_pauses(node)
     if SMALL_HEAP or is_chip:  # A simulated board does this too.
         _limit_replay(board.tasks, node)
+    if SMALL_HEAP:
+        tenants.extend((node.service.evict_watches, node.gate.evict_channels, node.evict_changes))
     _connect_parts(board, node, parts)
     if board.wifi:
         board.lives.checkpoint = save_checkpoints(node, board.tasks)
@@ -95,6 +97,7 @@ def _start_parts(board: "Board", node: "Node") -> list:
     free_code(MAKING_CODE)
     tasks, lives, wifi = board.tasks, board.lives, board.wifi
     hardware, parts = board.config.get("board", {}), []
+    footprints[:] = board.config.get("footprints", footprints)
     node.events = board.events
     node.facts.append(lives.facts)
     node.about["deployed"] = board.config.get("deployed", "")
@@ -139,18 +142,16 @@ def _open_log(board: "Board", node: "Node") -> None:
     identity.restore_commit(node)
 
 
-def _watch_links(board: "Board", node: "Node") -> "Health | None":
+def _watch_links(board: "Board", node: "Node") -> None:
     """Add ESP-NOW if it is configured, and check the radio's health if there is a radio."""
-    link = health = None
+    link = None
     if MAY_USE_ESPNOW and "espnow" in board.config.get("board", {}):
         from board.radio.setup import second_link
 
         node.endpoint = link = second_link(node, board.config, board.wifi)
         board.tasks.parts.append(link)
     if board.wifi:
-        health = Health(board.tasks, node, board.wifi, link)
-        board.tasks.parts.append(health)
-    return health
+        board.tasks.parts.append(Health(board.tasks, node, board.wifi, link))
 
 
 async def _wait_for_network(board: "Board", node: "Node") -> None:
@@ -169,10 +170,10 @@ async def _wait_for_network(board: "Board", node: "Node") -> None:
     node.is_offline = False
 
 
-def _limit_pauses(node: "Node", health: "Health | None") -> None:
+def _limit_pauses(node: "Node") -> None:
     """Keep garbage collections from stalling the cluster."""
     node.facts.append({"gc": 0, "gc_ms": 0})
-    node.idle = collections(node, node.facts[-1], health)
+    node.idle = collections(node, node.facts[-1])
 
 
 def _limit_replay(tasks: "Tasks", node: "Node") -> None:
@@ -233,5 +234,5 @@ def _end_start(board: "Board") -> None:
     """Free the configuration and the code that only a start needs, which take some KB of heap."""
     board.config.clear()
     end_stage(BEFORE_RUN)
-    setattr(sys.modules["board"], "callback", before_load)  # noqa: B010 (archive.py isn't linked)
+    setattr(sys.modules["board"], "callback", make_room)  # noqa: B010 (archive.py isn't linked)
     free_code(START_CODE)

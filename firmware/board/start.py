@@ -15,10 +15,11 @@ from board.stages import open_client, open_node
 from board.supervision.crash import restart
 from board.supervision.tasks import Tasks
 from board.supervision.watched import watch_own_tasks
+from raft.heap_gate import LOGS, admits
 from raft.interpreter import APP_CREATES_TASKS, APP_HAS_SETTINGS, IS_CLIENT, on_stopped_clock
 from raft.loader import BEFORE_OPEN, PREPARATION_CODE, end_stage, free_code
 from raft.node.events import Events
-from raft.wire.board_requests import FAILURE, LINES, TYPE_AT
+from raft.wire.board_requests import BUSY, FAILURE, LINES, TYPE_AT
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -95,7 +96,8 @@ class Board:
 
     def _run_program(self, folder, name):
         try:
-            __import__(prepared(self, folder, self.config, self.events, self.tasks))
+            for module in prepared(self, folder, self.config, self.events, self.tasks).split():
+                __import__(module)
             if not self.has_node:
                 raise RuntimeError("apps/%s.py has to end with node.run()" % name)
         except (Exception, SystemExit) as e:
@@ -153,9 +155,11 @@ class Board:
         if len(order) > TYPE_AT and order[TYPE_AT] in (LINES, FAILURE):
             if self.tasks.log:
                 return self.tasks.log.answer(order)
-            from board import logs
+            if not admits(LOGS):
+                return BUSY
+            from board.logs import follow
 
-            return logs.answer(self.tasks, order)
+            return follow(self.tasks).answer(order)
         from board.ota.orders import answer  # here: it takes heap only while there are orders
 
         return answer(self.tasks, order)
@@ -180,7 +184,7 @@ def may_start(board: Board, lives: "Lives") -> bool:
 
 
 def prepared(board, folder, settings, events, tasks):
-    """Prepare the board for its app; the name of the module to import."""
+    """Prepare the board for its app; the names of the modules to import."""
     from board.app.launch import admit, prepare, share
 
     admit(tasks, events, settings)

@@ -16,7 +16,8 @@ The node reads that file from its working directory.
 - flash_kb: without PSRAM, room for long values besides, in steps of 8. Default: 0.
 - heap_loan: without PSRAM, bytes that the heap borrows from the radio. Default: 0.
 - heap_gain: bytes more, on a board whose memory for Bluetooth is released. Default: 0.
-- thread_stack: bytes that this loan must leave the radio for a thread. Default: 0.
+- radio_bytes: what those two must leave the radio. Default: 10000.
+- footprints: without PSRAM, the heap of each optional activity (heap_gate.py). Default: zeros.
 - watch_kb: RAM for the recent changes that watches read. Default: 4; without PSRAM, 1.
 - report_ms: interval between `stat` events. Default: 2000.
 - wifi: `ssid`, `password`. Default: no network.

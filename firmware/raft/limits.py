@@ -46,27 +46,12 @@ MAX_WATCHERS = 4 if SMALL_HEAP else 16
 MAX_CREDENTIALS = 4 if SMALL_HEAP else 8  # whose keys are kept ready
 SMALL_CHANNELS = 28
 MAX_CHANNELS = SMALL_CHANNELS if SMALL_HEAP else 64
-MIN_CHANNELS = 6  # while a small heap is nearly full
 LOG_BYTES = 1280 if SMALL_HEAP else 8192  # of printed lines, while `raftctl logs` reads them
 LOG_ANSWER_BYTES = 240 if SMALL_HEAP else 1024
 
-# Free heap that a small heap must have to load code on demand (server/memory.py), in bytes. Each
-# figure includes some holes between objects, which are too small to be used.
+# What stays free, in bytes (heap_gate.py)
 
-SHORT_BYTES = 5500  # with less, clients' code is evicted, and then their channels
-SNAPSHOT_BYTES = 6500  # to write a snapshot, or to receive one
-EARLY_SNAPSHOT_BYTES = 8000  # to begin one that the flash log doesn't need yet
-CLIENT_CODE_BYTES = 7000  # for a watch, or for an app's survey of the cluster
-VERDICT_BYTES = 6500  # for health/verdict.py with its largest part
-STATUS_BYTES = 8000  # for a status, which takes about 5,000
-RADIO_STATUS_BYTES = 13000  # to request a status by ESP-NOW, while a peer may request one too
-MIN_STATUS_BYTES = 7000  # A status is still sent with this much, if the shortage lasts.
-RESUME_STATUS_BYTES = 5000  # for the rest of a status, if it is to pause or to go on after a pause
-BESIDE_STATUS_BYTES = 7000  # for other code beside a paused status, which is otherwise given up
-KEEP_STATUS_BYTES = 14000  # to keep the status code for the next request
-REVIEW_BYTES = 9000  # for capacity/review.py with publisher.py, or board/radio/roaming.py
-HEAL_BYTES = 7000  # for board/radio/heal.py
-SPARE_BYTES = 9000  # Channels beyond MIN_CHANNELS leave this much free for on-demand code.
-CHANNEL_BYTES = 144  # for each of those
-
-RADIO_BYTES = 10000  # that ESP-IDF's heap must have free: with less, the radio may send nothing
+# Of a small heap, against optional work: for garbage, for writes that are under way, and for holes.
+# With 4 KB free, the largest hole on a chip had less than 700 bytes.
+MARGIN_BYTES = 7168
+RADIO_BYTES = 10000  # Of ESP-IDF's heap. With less, the radio may send nothing.

@@ -4,9 +4,11 @@ Firmware loads code with a plain import inside a function. The tables below say 
 
 - A module that no table lists is *resident*: once it is imported, it stays.
 - A module *for the start* is emptied when its stage of the board's start has ended.
-- A module *on demand* leaves `sys.modules` at the node's next tick, or at the next load if the heap
-  is short. The garbage collector frees its code when no object or coroutine uses it any more. Such
-  a module must keep no state in its globals. One that is imported at short intervals calls `keep`.
+- A module *on demand* leaves `sys.modules` at the node's next tick, or when heap_gate.py needs its
+  heap. The garbage collector frees its code when no object or coroutine uses it any more. Such a
+  module must keep no state in its globals. One that is imported at short intervals calls `keep`,
+  and then stays until the gate evicts it.
+  The memory plan counts it for the activities that host_tools/toolchain/memory/activities.py names.
   Those of raft.consensus have no source file: the linker makes them of the core's methods, as
   host_tools/toolchain/firmware/core_layout.py lists them. Unlinked, the whole core is resident.
   raft.app.mistakes has no source either: the linker moves the messages of an app's errors there.
@@ -20,15 +22,7 @@ leaves out the packages, and the spaces: its tables end with a dot.
 import gc
 import sys
 
-from raft.interpreter import (
-    SMALL_HEAP,
-    SPARED_BYTES,
-    forget,
-    free_heap,
-    ticks_diff,
-    ticks_ms,
-    unload,
-)
+from raft.interpreter import SMALL_HEAP, forget, ticks_diff, ticks_ms, unload
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -39,6 +33,8 @@ if TYPE_CHECKING:
 BEFORE_NODE = "board.levels board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
 BEFORE_OPEN = (
     "board.app.launch board.app.making board.boot board.levels board.supervision.halt raft.config "
+    "raft.app.schedules.declare raft.app.settings.form raft.app.settings.new_reading "
+    "raft.app.settings.reading_form "
 )
 BEFORE_FOUNDING = "raft.storage.recovery "
 BEFORE_RUN = (
@@ -61,16 +57,17 @@ ON_DEMAND = (
     "raft.app.data.contract raft.app.data.first_copy raft.app.data.local_keys "
     "raft.app.data.opening raft.app.data.preview raft.app.data.session "
     "raft.app.daytime.readings raft.app.daytime.sntp_query raft.app.daytime.spelling "
-    "raft.app.job_control.commands raft.app.job_control.control "
+    "raft.app.job_control.commands raft.app.job_control.control raft.app.job_control.controller "
     "raft.app.locks.backoff raft.app.locks.holds "
     "raft.app.schedules.declare raft.app.schedules.due raft.app.schedules.history "
     "raft.app.schedules.leads raft.app.schedules.losses raft.app.schedules.recorder "
     "raft.app.schedules.replay raft.app.schedules.rests raft.app.schedules.slack "
     "raft.app.schedules.transitions "
-    "raft.app.settings.form raft.app.settings.new_reading raft.app.settings.publish "
-    "raft.app.settings.reading_form raft.app.settings.sensors raft.app.settings.stale "
-    "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
-    "raft.consensus.trust raft.consensus.upkeep "
+    "raft.app.settings.entry raft.app.settings.form raft.app.settings.new_reading "
+    "raft.app.settings.publish raft.app.settings.reading_form raft.app.settings.sensors "
+    "raft.app.settings.stale "
+    "raft.consensus.conf_change raft.consensus.conflicts raft.consensus.snapshot_in "
+    "raft.consensus.snapshot_out raft.consensus.trust raft.consensus.upkeep "
     "raft.health.board_problems raft.health.input_problems raft.health.job_problems "
     "raft.health.restarts raft.health.spares raft.health.verdict "
     "raft.node.capacity.overfull raft.node.capacity.publisher raft.node.capacity.review "
@@ -90,6 +87,14 @@ ON_DEMAND = (
     "raft.storage.damage raft.storage.journal raft.storage.mending raft.storage.read_back "
     "raft.storage.reclaim raft.storage.repair raft.storage.snapshot_start raft.storage.write_out "
     "raft.wire.client_codec raft.wire.hellos raft.wire.questions "
+)
+
+# These are kept while a task or an outer call still runs their code. To evict one would free
+# nothing, and the next import would load a second copy.
+SHARED = (
+    "board.ota.orders board.supervision.reboot raft.app.locks.backoff raft.app.schedules.leads "
+    "raft.app.schedules.replay raft.app.schedules.transitions raft.node.capacity.review "
+    "raft.node.capacity.table raft.node.founding.claims raft.wire.hellos raft.wire.questions "
 )
 
 # The tables for `free_code`. The linker finds them by the end of their names.
@@ -139,14 +144,9 @@ NODE_START_CODE = (
 # This code goes once the guard of the outputs feeds the watchdog.
 WATCHDOG_CODE = "board.supervision.watchdog:Watchdog.step "
 
-_FOR_STATUS = (
-    "raft.node.report.status raft.node.report.node_fields raft.node.report.peer_fields "
-    "raft.node.report.fixed_fields raft.node.report.app_fields raft.node.report.job_fields "
-    "raft.node.report.store_fields raft.node.report.pages"
-)
 KEEP_MS = 3000
+ALL = ""  # As the name for `keep`, it keeps all modules, but only until `unload_now`.
 
-on_short_heap: list = []  # functions that may free heap before a module is loaded
 _kept: dict = {}  # by the name of a module: the ticks of the last call of `keep`
 _checked = 0  # the length of `sys.modules` when it last had nothing to unload
 
@@ -161,41 +161,30 @@ def keep(name: str, is_needed: bool = True) -> None:
         _checked = 0
 
 
-def keep_status_code(is_needed: bool) -> None:
-    """`keep` the modules that answer a request for the status."""
-    for name in _FOR_STATUS.split():
-        keep(name, is_needed)
-
-
 def unload_idle() -> None:
     """Unload the on-demand modules that aren't kept. It allocates nothing if there are none."""
     for name in _kept:
         if ticks_diff(ticks_ms(), _kept[name]) >= KEEP_MS:
             keep(name, False)
             break
-    if len(sys.modules) != _checked:
+    if len(sys.modules) != _checked and ALL not in _kept:
         _remove(ON_DEMAND, forget)
 
 
-def before_load() -> None:
-    """Let the next module take the place of the idle ones, if the heap is short.
-
-    The archive calls this (board/archive.py). Otherwise the code for all that happens within one
-    tick would be in the heap together.
-    """
+def unload_now() -> None:
+    """The same, also between two ticks or during an import."""
     global _checked
-    if free_heap() < SPARED_BYTES:
-        _remove(ON_DEMAND, forget)
-        _checked = 0  # The modules whose import is under way have stayed.
-        for free in on_short_heap:
-            free()
+    _kept.pop(ALL, None)
+    _remove(ON_DEMAND, forget)
+    _checked = 0  # The modules whose import is under way have stayed.
 
 
-def lacks_heap(size: int) -> bool:
-    """Whether a small heap has fewer free bytes than that, even after a collection."""
-    if SMALL_HEAP and free_heap() < size:
-        gc.collect()
-    return SMALL_HEAP and free_heap() < size
+def evict_kept() -> bool:
+    """The last resort of the heap's gate. Returns whether any such module was kept."""
+    names = [name for name in _kept if not _is_listed(name, SHARED)]
+    for name in names:
+        del _kept[name]
+    return bool(names)
 
 
 def end_stage(table: str) -> None:

@@ -1,11 +1,15 @@
 """One HTTP request and its reply, on a socket that never blocks.
 
 Data pass in small chunks, because a fragmented heap has no large free block. Every wait has a
-deadline, and every length a bound.
+deadline, and every length a bound. A write waits until the radio can spare its memory: a radio
+whose memory is full of replies can't receive the acknowledgements that would free it.
 """
 
 from errno import EAGAIN
 
+import esp32
+
+from raft.heap_gate import RADIO_BYTES
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 
 CHUNK_BYTES = 200
@@ -16,6 +20,9 @@ REQUEST_MS = 3000  # for the whole request
 SEND_MS = 5000  # for which a reply may wait for its reader, in all
 CLOSE_MS = 500  # for the peer to close first
 POLL_MS = 20
+INTERNAL_DATA = 0x804  # the part of ESP-IDF's heap that the radio can use
+SEGMENT_BYTES = 2000  # that lwIP takes of it for a write, however short, until that is acknowledged
+FRAME_BYTES = 2600  # that the radio needs in one piece to receive anything
 
 HEAD = (
     b"HTTP/1.1 %d \r\nConnection: close\r\nTransfer-Encoding: chunked\r\n"
@@ -96,12 +103,21 @@ class Connection:
     async def send(self, data: "bytes | bytearray") -> None:
         while data:
             try:
-                data = data[self._socket.send(data) :]
+                data = data[self._write(data) :]
             except OSError as e:
-                if e.errno != EAGAIN or self._waited_ms >= SEND_MS:
+                if e.args[0] != EAGAIN or self._waited_ms >= SEND_MS:
                     raise
             self._waited_ms += POLL_MS * bool(data)
             await sleep_ms(POLL_MS * bool(data))
+
+    def _write(self, data: "bytes | bytearray") -> int:
+        """As `socket.send`."""
+        free = largest = 0
+        for region in esp32.idf_heap_info(INTERNAL_DATA):
+            free, largest = free + region[1], max(largest, region[2])
+        if free < RADIO_BYTES + SEGMENT_BYTES or largest < SEGMENT_BYTES + FRAME_BYTES:
+            raise OSError(EAGAIN)
+        return self._socket.send(data)
 
     async def send_file(self, path: str) -> None:
         """The file holds a whole reply. The pauses keep lwIP from queueing all of it at once."""
@@ -126,7 +142,7 @@ class Connection:
         for _ in range(MAX_BODY // CHUNK_BYTES):
             if not self._available():
                 break
-        self._socket.send(reply)
+        self._write(reply)
 
 
 def chunk(line: bytes) -> bytes:

@@ -8,7 +8,8 @@ access.py, it keeps to these bounds:
 
     what                                 bound                     beyond it
     open connections                     3                         status 503, within about a second
-    free heap, for a new connection      8,000 bytes               503
+    heap, for a request and its reply    raft/heap_gate.py         503, within about two seconds
+    bytes in flight                      what the radio can spare  the reply waits
     new connections                      10 a second               they wait
     the time for a request to arrive     3 s                       408
     its headers; its body                4,096 and 1,200 bytes     431; 413
@@ -21,27 +22,21 @@ access.py, it keeps to these bounds:
 import json
 import socket
 
+from raft.heap_gate import PAGE, Busy, make_room, optional, take_turn
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.loader import keep_status_code, lacks_heap, unload_idle
 from raft_page.access import Access
 from raft_page.api import Api
 from raft_page.connection import HEAD, LAST_CHUNK, Connection, Refusal, chunk
 
 MAX_CONNECTIONS = 3  # lwIP has ten sockets, and a node needs up to four
-BACKLOG = 3
+BACKLOG = 2  # Each of these holds its request in the radio's memory.
 ACCEPT_MS = 100  # so it takes at most ten connections a second
 FULL_MS = 500  # for which a connection may wait for a free slot
-LEAST_HEAP = 8000  # free bytes for another connection: the node and its jobs go first
 API_FIELDS = 7  # Scripts may unpack a row of /api, so it keeps its released length.
 
 
-def _has_heap() -> bool:
-    """For another connection. The code that is kept for polls of the status makes way."""
-    if not lacks_heap(LEAST_HEAP):
-        return True
-    keep_status_code(False)
-    unload_idle()
-    return not lacks_heap(LEAST_HEAP)
+def _busy() -> bytes:
+    return HEAD % 503 + chunk(b"The board is busy: try again.") + LAST_CHUNK
 
 
 class Server:
@@ -88,13 +83,12 @@ class Server:
         sock = None
         try:
             sock, address = listener.accept()
-            if self._count < MAX_CONNECTIONS and _has_heap():
+            if self._count < MAX_CONNECTIONS and make_room(0, False):
                 self._node.task(self.page_request)
                 self._accepted.append((sock, address[0]))
                 self._count += 1
                 return
-            reply = HEAD % 503 + chunk(b"The board is busy: try again.") + LAST_CHUNK
-            Connection(sock).refuse_at_once(reply)
+            Connection(sock).refuse_at_once(_busy())
         except (OSError, MemoryError):
             pass  # usually no connection waits
         if sock:
@@ -105,17 +99,22 @@ class Server:
             return  # the node has restarted this task after a failure
         sock, address = self._accepted.pop()
         try:
-            connection = Connection(sock)
-            try:
-                await self._reply(connection, address)
-            except Refusal as e:
-                await connection.send_file(self._file + str(e.args[0]))
-            await connection.finish()
-        except (OSError, MemoryError):
+            await optional(self._serve, sock, address)
+        except (OSError, MemoryError, Busy):
             pass  # the page tries again
         finally:
             self._count -= 1
             sock.close()
+
+    async def _serve(self, sock, address) -> None:
+        connection = Connection(sock)
+        try:
+            await self._reply(connection, address)
+        except Refusal as e:
+            await connection.send_file(self._file + str(e.args[0]))
+        except Busy:
+            await connection.send(_busy())
+        await connection.finish()
 
     async def _reply(self, connection, address) -> None:
         method, path, host, origin, body = await connection.read_request()
@@ -140,6 +139,7 @@ class Server:
                 action, name, value = body.decode().split("\n", 2)
             except ValueError:  # UnicodeError is one
                 raise Refusal(400)
+            await take_turn(PAGE)
             await connection.send(HEAD % 200)
             await self._api.reply(emit, action, name, value)
         await connection.send(LAST_CHUNK)

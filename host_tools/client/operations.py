@@ -18,6 +18,7 @@ from host_tools.client.transport.pending import (
     PROBLEMS,
     Each,
     NotCommitted,
+    Question,
     Refused,
     Request,
     StatusPage,
@@ -34,6 +35,8 @@ from host_tools.raftlib import members as roles
 PAGE_S = 3.0  # for each page of a status, from a node that is known to run
 BATCH_BYTES = 240  # of a query for several keys; a fragmented heap may have no block for more
 OPEN_CHANGE = "it may have taken effect, or may yet: see `raftctl members`, or try again"
+# Before a busy node is asked again. Its heap is seldom short for long.
+BUSY_PAUSES_S = 0.1, 0.3, 0.6
 
 
 @dataclass(frozen=True)
@@ -175,13 +178,21 @@ def statuses(
 ) -> Steps[dict[int, dict[str, Any]]]:
     wanted = asks.nodes() if nodes is None else asks.nodes() & set(nodes)
     question = StatusPage(wanted, b"", deadline, min(PAGE_S, asks.timeout))
-    found, short = {}, {}
-    while reply := (yield question):
-        node, status, leader, result = reply
-        if status == messages.OK:
-            found[node] = json.loads(result)
-        elif status == messages.BUSY:
-            short[node] = busy.short_status(node, leader, result)
+    found: dict[int, dict[str, Any]] = {}
+    short: dict[int, dict[str, Any]] = {}
+    for pause_s in *BUSY_PAUSES_S, 0:
+        while reply := (yield question):
+            node, status, leader, result = reply
+            if status == messages.OK:
+                found[node] = json.loads(result)
+                short.pop(node, None)
+            elif status == messages.BUSY:
+                short[node] = busy.short_status(node, leader, result)
+        if not (short and pause_s):
+            break
+        yield Question(deadline=asks.now() + pause_s)
+        page_s = min(PAGE_S, asks.timeout)
+        question = StatusPage(short, b"", asks.now() + page_s, page_s)
     asks.short_statuses = {n: s for n, s in asks.short_statuses.items() if n not in wanted} | short
     yield from _later_pages(asks, found)
     return dict(sorted(found.items()))
@@ -248,9 +259,7 @@ def transfer(asks: Exchange, node: int) -> Steps[int]:
 def recover(asks: Exchange, node: int, survivors: Iterable[int]) -> Steps[None]:
     order = bytes((admin.RECOVER, *survivors))
     reply = yield Each({node} & asks.nodes(), messages.ADMIN, order)
-    if reply is None:
-        raise Unknown(f"node {node} has not answered within {asks.timeout:g} s; {OPEN_CHANGE}")
-    _, status, _, result = reply
+    _, status, _, result = reply or (node, messages.LOST, 0, b"")
     if status in (messages.LOST, messages.NOT_LEADER, messages.BUSY):
         # The node has the new members at once, and steps down if too few of them answer.
         raise Unknown(f"node {node} has not confirmed the recovery; {OPEN_CHANGE}")

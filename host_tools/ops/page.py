@@ -36,8 +36,8 @@ def password(described: Cluster, secrets: Secrets) -> str:
     return secrets.page
 
 
-def config(described: Cluster, member: Member, secrets: Secrets, entry: str) -> dict[str, Any]:
-    """What firmware/raft_page/server.py needs. entry: the app's module. Raises SecretsError."""
+def config(described: Cluster, member: Member, secrets: Secrets) -> dict[str, Any]:
+    """What firmware/raft_page/server.py needs. Raises SecretsError."""
     # Not random, so that an unchanged deployment stays unchanged.
     salt = hmac.new(bytes.fromhex(secrets.keys[0]), b"page", "sha256").hexdigest()[:SALT_DIGITS]
     key_salt = hashlib.sha256(salt.encode()).hexdigest()[:16]  # This one is public.
@@ -51,7 +51,6 @@ def config(described: Cluster, member: Member, secrets: Secrets, entry: str) -> 
     with_app = [id for id, one in described.everyone.items() if described.app_of(one)]
     return {
         **({} if member.id in with_app else {"with_app": with_app}),
-        "entry": entry,
         "port": described.page_port(member),
         "salt": salt,
         "hash": hashlib.sha256((salt + password(described, secrets)).encode()).hexdigest(),

@@ -46,7 +46,8 @@ class Boot:
     sockets: that it has opened. watchdog_at: when the watchdog bites, if it isn't fed. chip: see
     virtual/hardware/. is_in_thread: a function runs that the board would run in another thread.
     is_interruptible, reads_until_interrupt: for Ctrl-C, see `Board.interrupt`.
-    idf_free: bytes of ESP-IDF's heap. radio_faults: some of hardware.RADIO_FAULTS.
+    heap_free, idf_free: bytes of a small heap, and of ESP-IDF's. radio_faults: some of
+    hardware.RADIO_FAULTS.
     """
 
     def __init__(self, board: Board, cause: int) -> None:
@@ -54,7 +55,7 @@ class Boot:
         self.cause = cause
         self.node: Any = None
         self.sockets: list[Socket] = []
-        self.idf_free = hardware.IDF_BYTES
+        self.heap_free, self.idf_free = FREE_BYTES, hardware.IDF_BYTES
         self.radio_faults: set[str] = set()
         self.watchdog_at: int | None = None
         self.is_in_thread = False
@@ -328,7 +329,7 @@ class Boot:
             "ticks_ms": time.ticks_ms, "ticks_diff": time.ticks_diff,
             "sleep_ms": self.importer.module("asyncio").sleep_ms,
             "read_into": lambda socket, buffer: socket.readinto(buffer),
-            "free_heap": lambda: FREE_BYTES if is_small else None,
+            "free_heap": lambda: self.heap_free if is_small else None,
             "print_exception": self.print_exception, "forget": self._forget, "unload": self._unload,
         }  # fmt: skip
 

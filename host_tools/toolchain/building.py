@@ -17,7 +17,6 @@ from host_tools.config import app_settings
 from host_tools.config.boards import MACHINE_CODES
 from host_tools.config.target import Target
 from host_tools.folders import FIRMWARE
-from host_tools.raftlib import limits
 from host_tools.toolchain.analysis import app_keys, chip_check, conflicts, estimate, pins, tls
 from host_tools.toolchain.analysis.conflicts import Conflict
 from host_tools.toolchain.analysis.description import Description, Recording, Recordings
@@ -28,14 +27,14 @@ from host_tools.toolchain.apps.imports import Importer
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import cache, features, page_server, shared_links
 from host_tools.toolchain.firmware.features import Features
-from host_tools.toolchain.firmware.linked_firmware import FOLLOWING, RESUMING, Firmware
-from host_tools.toolchain.firmware.module_names import file_of
-from host_tools.toolchain.memory import costs, plan
+from host_tools.toolchain.firmware.linked_firmware import FOLLOWING, Firmware
+from host_tools.toolchain.memory import activities, costs, plan
 from host_tools.toolchain.memory.plan import Plan
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Symbols
 from host_tools.virtual.hardware.specs import Spec
 
+MODEST_ROOM_KB = 4  # An app that leaves the store less gets shorter names.
 MIN_SAVED_BYTES = 256  # by shorter names; for less, an app that fits keeps its own
 NO_FIRMWARE = Firmware({}, (), Symbols({}, ()))
 
@@ -198,14 +197,16 @@ def _build(
     if not name and not board.has_page:
         node = cache.firmware(None, board)
         loaded = [node.files[path] for path in node.loaded]
-        return Built(node.files, node.symbols, _planned(loaded, [], board), board)
+        work = activities.of(node, board, {})
+        return Built(
+            node.files, node.symbols, replace(_planned(loaded, [], board), work=work), board
+        )
     main = main_file(name, project) if name else page_server.NO_APP
     app = compile_app(main, not name or main.parent == FIRMWARE / APPS, board.machine_code)
     if board.has_page:
         app = page_server.added_to(app)
     app = replace(app, calls=_calls(main, settings, recordings))
-    computes_names = features.computes_names(app.usage)
-    used = features.of(app.usage, app.firmware, everything=computes_names)
+    used = _features(app, features.computes_names(app.usage))
     if board.has_small_heap:
         built = _for_small_heap(app, used, board)
     else:
@@ -213,6 +214,14 @@ def _build(
     sources = b"".join(app.sources[path].read_bytes() for path in sorted(app.sources))
     found = conflicts.find(app.sources, built.shared)
     return replace(built, conflicts=found, app_hash=sha256(sources).hexdigest()[:16])
+
+
+def _features(app: App, everything: bool) -> Features:
+    """See `features.of`. An app that only passes `resume=False` gets no code that resumes."""
+    used = features.of(app.usage, app.firmware, everything)
+    if conflicts.may_resume(app.sources):
+        return used
+    return replace(used, timing=tuple(name for name in used.timing if name != "resume"))
 
 
 def _for_small_heap(app: App, used: Features, board: Target) -> Built:
@@ -237,8 +246,8 @@ def _is_ample(memory: Plan) -> bool:
 
 
 def _is_cramped(memory: Plan) -> bool:
-    has_little_room = memory.room_kb < plan.MODEST_ROOM_KB <= memory.max_kb and not memory.chosen_kb
-    return has_little_room or memory.reserve - memory.resuming < plan.SAFE_RESERVE
+    has_little_room = memory.room_kb < MODEST_ROOM_KB <= memory.max_kb and not memory.chosen_kb
+    return has_little_room or memory.lacking > memory.usual_loan
 
 
 def _with_firmware(app: App, used: Features, board: Target) -> Built:
@@ -257,11 +266,9 @@ def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built
     has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
     min_kb = plan.min_room_kb(0 if board.is_client else own_keys + costs.EXPIRY_BYTES * has_expiry)
     running = costs.of_parts("heap", counts)
-    resuming = 0
-    if "resume" in used.timing and conflicts.may_resume(app.sources):
-        code = [node.files[path] for path in map(file_of, RESUMING) if path in node.files]
-        resuming, _, _ = costs.of_files(code, [])
-    # An app whose files only fit without the modules for sharing gets warnings in their place.
+    resumes = "resume" in used.timing
+    work = activities.of(node, board, counts, resumes, conflicts.may_mark_steps(app.sources))
+    # An app that only fits without the modules for sharing gets warnings in their place.
     # The one that hides the keys stays, even if the app is then refused.
     needed = sharing.needed(app.usage, bool(app.missing), board)
     for shared in (needed, (sharing.FILES,) * (sharing.FILES in needed)):
@@ -269,12 +276,12 @@ def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built
         memory = _planned(
             [*(node.files[path] for path in node.loaded), *added.values()], own, board
         )
-        if not board.has_small_heap or memory.reserve >= limits.SHORT_BYTES:
+        memory = replace(
+            memory, node=memory.node + running, counts=counts, own_keys=own_keys, min_kb=min_kb,
+            work=work,
+        )  # fmt: skip
+        if not (board.has_small_heap and memory.missing):
             break
-    memory = replace(
-        memory, node=memory.node + running, counts=counts, own_keys=own_keys, min_kb=min_kb,
-        resuming=resuming,
-    )  # fmt: skip
     files = {**node.files, **added, **page.files, **app.files}
     symbols = Symbols({**node.symbols.functions, **page.symbols.functions}, node.symbols.texts)
     signs = tuple(sign for data in own for sign in tls.in_module(Module(data)))
@@ -288,17 +295,16 @@ def _planned(firmware: list[bytes], app: list[bytes], board: Target) -> Plan:
     linked, modules, names = costs.of_files(firmware, app)
     if page := modules.pop(page_server.MODULE, 0):
         modules[plan.PAGE_ROW] = page + costs.of_parts("heap", {"page": 1})
-    if tables := costs.of_tables(names + costs.START_NAMES):
+    names += costs.CLIENT_NAMES if board.is_client else costs.NODE_NAMES
+    if tables := costs.of_tables(names):
         modules[plan.NAMES_ROW] = tables
-    if not board.is_client and (later := costs.of_tables(names + costs.LATER_NAMES) - tables):
-        modules[plan.LATER_NAMES_ROW] = later
     has_thread = any(b"start_new_thread" in data for data in firmware + app)
     return replace(plan.for_board(board, linked, has_thread), modules=modules)
 
 
 def _squeezed(built: Built, app: App, board: Target) -> Built:
     """The same for an app that leaves the node little room or reserve, if anything helps."""
-    used = features.of(app.usage, app.firmware, everything=False)
+    used = _features(app, everything=False)
     if features.computes_names(app.usage):
         note = "to save memory, `getattr` finds only those methods of the node that the app names"
         return _with_firmware(replace(app, notes=(*app.notes, note)), used, board)

@@ -14,7 +14,9 @@ from host_tools.config.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.config.model import WIFI
 from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
-from host_tools.ops.deploy.plan import CONFIG, built, config_file, config_of, files, record_capacity
+from host_tools.device import heaps
+from host_tools.ops.deploy.plan import CONFIG, built, config_file, config_of, files
+from host_tools.ops.memory import board_plan
 from host_tools.toolchain import building
 from tests.boards import images
 from tests.boards.rom import Flash
@@ -89,7 +91,7 @@ def deploy(described: Cluster, node: int, flash: Path, more: Mapping[str, bytes]
     own = config(described, node)
     made = files(own, described)
     contents = {**made, CONFIG: config_file(own, made), **more}
-    record_capacity(described, own)
+    board_plan.save_inputs(described.folder, node, built(own, described))
     vfs = kind.partition(VFS)
     with tempfile.TemporaryDirectory() as folder:
         for path, data in contents.items():
@@ -99,3 +101,10 @@ def deploy(described: Cluster, node: int, flash: Path, more: Mapping[str, bytes]
         interpreter = need_micropython()
         place = [str(flash), str(vfs.offset), str(vfs.size)]
         subprocess.run([*interpreter, str(INSTALL), *place, folder], check=True)
+
+
+def released(described):
+    """Note that its boards have Bluetooth's memory, as `up` installs them. Returns the cluster."""
+    for member in described.nodes.values():
+        heaps.save(described, member, heaps.Measured(is_released=True))
+    return described

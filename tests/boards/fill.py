@@ -17,6 +17,7 @@ from host_tools.client import Client, ClusterError
 from host_tools.config.model import BOTH, WIFI
 from host_tools.local.supervisor import PROJECT
 from tests.boards import callers, deployed
+from tests.boards.board import RELEASED_HEAP
 from tests.boards.callers import Caller
 from tests.boards.radio import boards_of
 from tests.boards.watched import Watched
@@ -69,6 +70,8 @@ def fill(app: str, heap: str, link: str = WIFI) -> Filled:
         deployed.link_programs(Path(folder))
         settings = deployed.settings_of(app) if app else {}
         described = deployed.cluster(Path(folder), NODES, settings, link)
+        if heap == RELEASED_HEAP:
+            deployed.released(described)
         symbols = deployed.build(described, 1).symbols
         world = World(SEED)
         boards = [Watched(board, symbols) for board in boards_of(world, described, heap)]
@@ -130,7 +133,7 @@ def has_room(client: Client, key: str) -> bool:
 def main() -> None:
     parser = argparse.ArgumentParser(description="What a program takes of a board's heap")
     parser.add_argument("apps", nargs="*", default=APPS, metavar="APP", help="of " + " ".join(APPS))
-    parser.add_argument("--heap", default=SCARCE_HEAP, help="of each board")
+    parser.add_argument("--heap", default=SCARCE_HEAP, help=f"{RELEASED_HEAP}: as after `up`")
     parser.add_argument("--link", choices=(WIFI, BOTH), default=WIFI)
     parser.add_argument("--json", type=Path, help="write all figures there")
     options = parser.parse_args()

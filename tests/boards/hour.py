@@ -6,7 +6,7 @@
 The boards go through the faults and checks of tests/cluster/scenario.py. Five clients write once a
 second each, and every minute 24 new clients come at once. Values have 100 bytes; with `--full` they
 have all lengths, and other keys fill the store. Time is virtual (world.py), and one seed decides
-everything. The exit status is 1 if a check fails, a heap has grown more than once, or a radio had
+everything. The exit status is 1 if a check fails, a heap has outgrown its plan, or a radio had
 too little memory left.
 """
 
@@ -25,6 +25,7 @@ from host_tools.config.model import BOTH, WIFI
 from tests.boards import callers, deployed
 from tests.boards.apps import umqtt
 from tests.boards.apps.broker import Broker
+from tests.boards.board import RELEASED_HEAP
 from tests.boards.callers import Caller
 from tests.boards.radio import boards_of
 from tests.boards.station import AccessPoint
@@ -62,8 +63,10 @@ class Hour:
             app["port"] = self._broker.port
         cluster = deployed.cluster(folder, options.nodes, app, options.link)
         cluster = replace(cluster, room_kb=options.room_kb)
-        symbols = deployed.build(cluster, 1).symbols
         heap = SCARCE_HEAP if options.scarce else HEAP
+        if options.released:
+            cluster, heap = deployed.released(cluster), RELEASED_HEAP
+        symbols = deployed.build(cluster, 1).symbols
         self.world = world = World(options.seed)
         if self._broker:
             world.program = BLOCKING
@@ -271,6 +274,7 @@ def main() -> int:
     parser.add_argument("--link", choices=(WIFI, BOTH), default=WIFI)
     parser.add_argument("--json", type=Path, help="write all figures there")
     parser.add_argument("--full", action="store_true", help="a full store, values of all lengths")
+    parser.add_argument("--released", action="store_true", help="boards as `up` installs them")
     parser.add_argument("--scarce", action="store_true", help="with a heap that can't grow")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="raft-hour-") as folder:

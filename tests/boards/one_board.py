@@ -16,7 +16,6 @@ from host_tools.config import boards
 from host_tools.config.cluster import on_free_ports
 from host_tools.config.secrets_file import Wifi
 from host_tools.ops.deploy import plan
-from host_tools.toolchain.memory import plan as memory
 from tests.boards.board import MAC, PROMPT, Board, flashed
 from tests.boards.tools import mpremote
 from tests.support.processes.clusters import give_key
@@ -27,7 +26,7 @@ PORT = "ttyUSB0"
 PATIENCE_S = 60.0
 # The plan is for a leader of five that has run for a while. A board that has just started may have
 # this much more free heap than that, but never less.
-PLAN_TOLERANCE = memory.RESERVE * 2 // 3
+PLAN_TOLERANCE = 8688
 CONFIG = {"board": KIND.config()}
 
 

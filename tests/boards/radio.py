@@ -3,7 +3,7 @@
 from host_tools.config.model import WIFI
 from host_tools.raftlib import messages
 from tests.boards import boot, deployed
-from tests.boards.board import POWER_ON
+from tests.boards.board import POWER_ON, RELEASED_HEAP
 from tests.boards.station import AccessPoint, Station
 from tests.boards.world import Board
 
@@ -98,7 +98,10 @@ def boards_of(world, described, heap, router=None, more=deployed.NOTHING):
     """
     flashes = {node: deployed.flash(described, node, more) for node in described.nodes}
     if described.link == WIFI:
-        return [Board(world, node, flash, heap) for node, flash in flashes.items()]
+        boards = [Board(world, node, flash, heap) for node, flash in flashes.items()]
+        for board in boards:
+            board.environment["BOARD_RELEASED"] = "1" * (heap == RELEASED_HEAP)
+        return boards
     world.program = ON_AIR
     heap = f"{int(heap.removesuffix('k')) + STUBS_KB}k"
     in_range = [router or AccessPoint(6)]

@@ -9,7 +9,7 @@ import json
 import re
 import tempfile
 from collections import Counter
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import cache
 from itertools import count
@@ -29,10 +29,11 @@ from host_tools.ops.deploy.plan import CONFIG
 from host_tools.ops.memory import board_plan
 from host_tools.toolchain import building
 from host_tools.toolchain.firmware import shared_links
-from host_tools.toolchain.memory import costs
+from host_tools.toolchain.firmware.module_names import file_of
+from host_tools.toolchain.memory import activities, costs
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.mpy.compiler import names_of
-from tests.boards import callers, deployed, radio
+from tests.boards import callers, deployed, pressure, radio
 from tests.boards.board import RELEASED_HEAP
 from tests.boards.callers import Caller
 from tests.boards.clients import section
@@ -287,7 +288,86 @@ def measure(counted_percent=None):
     for name, part in PARTS.items():
         files = [file for file in whole.code if part.files and re.search(part.files, file)]
         code[name] = sum(whole.code[file] for file in files)
-    return {"code": code, "heap": heap, "store": store}
+    return {"code": code, "heap": heap, "work": allocations(), "store": store}
+
+
+# The page would load its own code beside that of the verdict.
+SURVEYING = """import asyncio
+
+@node.task
+async def survey():
+    while node.id == 1:
+        before = run_s.value
+        await asyncio.sleep(0.1)
+        if before != run_s.value < 10:
+            await node.health()
+"""
+
+
+def allocations():
+    """What each activity of the heap's gate takes beside its code, in the starter with its page."""
+    with tempfile.TemporaryDirectory(prefix="raft-sizes-") as name:
+        folder = Path(name)
+        # The figures that are being replaced must not influence the link or the run.
+        with (
+            patch.object(activities, "of", return_value=activities.Work()) as of,
+            patch.object(costs, "of_parts", return_value=0),
+            patch.object(building, "_is_ample", return_value=False),
+        ):
+            described = pressure.starter(folder, SURVEYING)
+            code = activities.code_of(firmware := of.call_args.args[0])
+            config = {"heap_loan": pressure.planned(described).sure_loan, "room_kb": 3}
+            with pressure.running(described, config=config, is_exact=True) as site:
+                peaks = _peaks(site)
+    code["snapshot"] = costs.of_files([firmware.files[file_of("raft.storage.write_out")]], [])[0]
+    return {name: max(0, peak - code[name]) for name, peak in peaks.items()}
+
+
+def _peaks(site):
+    """By how much each activity raises the heap of the first board, which leads and has the job."""
+    board = site.boards[0]
+
+    def at_rest():
+        """The lowest peak of a second, so that what a board does all the time doesn't count."""
+        site.run(3000 + -site.world.timeline.now % 1000)  # Kept code leaves meanwhile.
+        return min(site.run(1000) or board.memory.most for _ in range(2))
+
+    def once(work, *arguments):
+        before, seen = at_rest(), []
+        caller = Caller(site.world, lambda: (work(*arguments), callers.sleep(1500)))
+        while not caller.is_done:
+            site.run(pressure.STEP_MS)
+            seen.append(board.memory.most)
+        return before, max(seen)
+
+    def usual(work, *arguments):
+        """Now and then a stale pointer, or the node's own work, adds to either figure."""
+        befores, highest = zip(*(once(work, *arguments) for _ in range(3)), strict=True)
+        return min(highest) - min(befores)
+
+    def history():
+        """The page's largest request. One for its state would also start a survey."""
+        with suppress(TimeoutError):  # The air loses datagrams.
+            site.browse(board, "history", pressure.JOB)
+
+    def restart_run():
+        pressure.stop(client, pressure.JOB)
+        client.run_job(pressure.JOB, on=board.id)
+
+    client = site.lasting_client()
+    site.do(lambda _: client.put("settings/every_s", "3600"))
+    site.do(lambda _: client.transfer(board.id))
+    peaks = {"takeover": usual(restart_run)}
+    site.do(lambda _: pressure.stop(client, pressure.JOB))
+    peaks["status"] = usual(site.status, client, board)
+    seconds = count(1)  # See SURVEYING.
+    peaks["verdict"] = usual(lambda: client.put("settings/run_s", str(next(seconds))))
+    peaks["page"] = usual(history)
+    for name in "snapshot", "watch":  # These keep their heap after their request.
+        before = at_rest()
+        site.do(lambda _, name=name: getattr(site, name)(client, board))
+        peaks[name] = min(site.run(250) or board.memory.lives for _ in range(3)) - before
+    return peaks
 
 
 def _first_and_further(none, one, many):
@@ -299,6 +379,7 @@ def as_toml(measured):
     lines = [
         "# `make sizes` writes this file from runs on virtual boards. Don't edit it.",
         "# [heap] and [store] have the bytes of a part's first use, and of each further one.",
+        "# [work] has what each activity allocates beside its code (activities.py).",
         "# The sizes in [code] are only estimates: a plan counts the files of its own link.",
     ]
     for name, table in measured.items():
@@ -325,7 +406,7 @@ def compare(described, more=deployed.NOTHING):
         heaps.save(described, member, heaps.Measured(is_released=is_released))
     for number, use in run(described, RELEASED_HEAP, True, more=more).items():
         built = deployed.build(described, number)
-        yield board_plan.fresh(described, described.everyone[number], built), use
+        yield board_plan.of(described, described.everyone[number], built), use
 
 
 def main():

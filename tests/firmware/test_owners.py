@@ -8,7 +8,6 @@ from host_tools.folders import FIRMWARE
 WRITERS = {
     "board/stages.py": {"endpoint", "events", "idle", "is_offline", "on_sleep", "on_update"},
     "raft/standalone/standalone.py": {"do", "events", "has_ended", "is_served", "log_device"},
-    "board/logs.py": {"evict"},
     "raft/app/daytime/clock.py": {"time_of_day"},
     "raft/app/locks/job.py": {"known_jobs"},
 }

@@ -92,14 +92,17 @@ def test_a_reader_on_the_network_loses_other_lines_first(tmp_path, cause):
         lines_from(0)
         for name in ["other", "voted", "other", "leader"] + ["other"] * 99 * (cause == "flood"):
             board.node.events(name, term=7)
+        tenants = board.boot.importer.modules["raft.heap_gate"].tenants
+        evict = tenants[-1]
         if cause == "short heap":
-            board.node.evict()
+            evict()
 
         assert [lines_from(number)[0] for number in (0, 0, 2)] == [1, 1, 3]
         assert lines_from(2)[1][0].endswith(b" leader term=7")
         lines_from(4)
-        board.node.evict()
-        assert not board.node.evict
+        while evict():
+            pass
+        assert evict not in tenants
 
 
 def test_each_node_remembers_the_last_election_with_its_cause_and_age(tmp_path):

@@ -41,7 +41,7 @@ def admit(tasks, events, settings) -> None:
 
 
 def prepare(folder: str, settings, events) -> str:
-    """Return the name of the module that is the app.
+    """Return the names of the modules to import, between spaces. The last is the app.
 
     folder: of this version (board/versions.py). Raises OSError if the files can't be written.
     """

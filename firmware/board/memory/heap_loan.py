@@ -14,10 +14,9 @@ import machine
 from raft.interpreter import GROWN_BYTES, HAS_PSRAM, enlarge_heap
 from raft.limits import RADIO_BYTES
 
-SPARE_BYTES = 2000  # beyond RADIO_BYTES, unless a thread's stack is kept, which is mostly free
-LARGE_BYTES = 8192  # of a block that counts for the radio: joining fills the smaller ones
+JOINING_BYTES = 7800  # that ESP-IDF takes after this moment: to join, and for the sockets
 RELEASED_REGION_BYTES = 62536  # which ESP-IDF's heap has where Bluetooth's memory was released
-AREA_EXTRA_BYTES = 2048  # that MicroPython adds to the allocation
+BLOCK_STEP = 4096  # ESP-IDF rounds a large block up to this.
 HALVINGS = 24
 ANCHOR_ITEMS = 8  # MicroPython takes an area for empty if only its first 16 bytes are in use
 
@@ -39,8 +38,7 @@ def size_heap(settings: dict, wifi) -> list | None:
         wanted += gain
     elif gain:  # it was flashed with a stock image after its deployment
         wifi.events("no_loan", bytes=gain)
-    kept = RADIO_BYTES + max(_bytes(settings, "thread_stack"), SPARE_BYTES)
-    return _borrow(wanted, kept, wifi.events)
+    return _borrow(wanted, max(RADIO_BYTES, _bytes(settings, "radio_bytes")), wifi)
 
 
 def _bytes(settings: dict, key: str) -> int:
@@ -48,23 +46,25 @@ def _bytes(settings: dict, key: str) -> int:
     return settings[key] if isinstance(settings.get(key), int) else 0
 
 
-def _borrow(wanted: int, kept: int, events) -> list | None:
-    """kept: the bytes that the radio needs, in the largest block or in other large ones."""
+def _borrow(wanted: int, kept: int, wifi) -> list | None:
+    """kept: the bytes that the radio needs once the node runs."""
     gc.collect()
-    *others, largest = sorted([region[2] for region in esp32.idf_heap_info(esp32.HEAP_DATA)])
-    kept = max(0, kept - sum([size for size in others if size >= LARGE_BYTES]))
+    largest = _largest()
+    free = sum([region[1] for region in esp32.idf_heap_info(esp32.HEAP_DATA)])
     heap = gc.mem_alloc() + gc.mem_free() - largest
-    # An area also holds the collector's tables: a 43rd of it.
-    loan = min(wanted, (largest - kept) * 42 // 43 - heap)
+    # This is the rule of `_loans` in host_tools/toolchain/memory/plan.py.
+    block = min(largest, free - JOINING_BYTES - kept) // BLOCK_STEP * BLOCK_STEP
+    loan = min(wanted, min(block - 2048, block * 32 // 33 - 128) - GROWN_BYTES // 2)
     if loan < wanted and machine.reset_cause() == machine.SOFT_RESET:
-        _reset(events)
+        _reset(wifi.events)
     anchor = None
     if loan > 0 and heap <= GROWN_BYTES * 3 // 4:  # else it has grown already, for a large boot.py
-        anchor = _add_area((heap + loan) * 43 // 42 - AREA_EXTRA_BYTES)
-    if anchor:
-        enlarge_heap(loan)
-    elif wanted:
-        events("no_loan", bytes=wanted)
+        anchor = _add_area(heap + loan)
+    loan = loan if anchor else 0
+    enlarge_heap(loan)
+    if loan < wanted:
+        wifi.facts["unlent"] = wanted - loan
+        wifi.events("no_loan", bytes=wanted - loan)
     return anchor
 
 

@@ -2,19 +2,17 @@
 
 import os
 
-from board.radio.health import measure_radio
 from board.record import FAILURE_FILE, HAS_APP
+from raft.heap_gate import STATUS, footprints
 from raft.interpreter import IS_CLIENT, free_heap
-from raft.limits import MIN_STATUS_BYTES
+from raft.limits import MARGIN_BYTES, RADIO_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.supervision.tasks import Tasks
     from raft.node.node import Node
 
-# An update needs about 5,000 free bytes to start.
-# The end of the trial frees 1,600 of them.
-MIN_FREE_BYTES = 3400
+TRIAL_BYTES = 700  # of the trial's code, which is about to leave the heap
 
 
 def try_accept(tasks: "Tasks", node: "Node", folder: str, is_lenient: bool) -> str:
@@ -25,9 +23,10 @@ def try_accept(tasks: "Tasks", node: "Node", folder: str, is_lenient: bool) -> s
     from board.serial.introduction import memory
 
     heap, facts = memory(node), tasks.lives.facts
-    needed = MIN_FREE_BYTES if is_lenient else MIN_STATUS_BYTES
+    # The start of an update takes about as much as a status, but may use the margin.
+    needed = footprints[STATUS] + MARGIN_BYTES * (not is_lenient) - TRIAL_BYTES
     is_low = free_heap() is not None and heap[0] < needed
-    if measure_radio(facts) or is_low:
+    if is_low or "idf_taken" in facts and facts["idf_free"] < RADIO_BYTES:
         return (
             "too little memory for a further update or a status: the heap has %d bytes free, and "
             "the radio %d; make the app smaller, or lower room_kb" % (heap[0], facts["idf_free"])

@@ -11,6 +11,11 @@ if TYPE_CHECKING:
 
 # With this line among its excuses, a version needn't leave the heap for a status.
 SHORT_HEAP = "\theap"
+SHORT_LOAN = "\tloan"  # With this, it needn't get all the heap that its plan counts on.
+UNLENT = (
+    "its heap is %d bytes smaller than the app needs: make the app smaller, empty the board's "
+    "boot.py, or use MicroPython 1.28 or a board with PSRAM"
+)
 
 
 def counts_against(task: str, error: str, is_outage: bool, excused: "Sequence[str]") -> bool:

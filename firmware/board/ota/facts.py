@@ -1,13 +1,12 @@
 """What raftctl needs to know of a board to decide whether an update can succeed."""
 
-import gc
 import json
 import os
 import sys
 
 from board import versions
-from raft.interpreter import NAME, free_heap
-from raft.loader import keep_status_code, unload_idle
+from raft.heap_gate import collected_heap
+from raft.interpreter import NAME
 from raft.wire.board_requests import BEGIN, FACTS
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -20,11 +19,9 @@ def as_json(tasks: "Tasks", request: int) -> bytes:
 
     Only the last has `free`, because littlefs can take seconds to count its free bytes.
     """
-    keep_status_code(False)  # That code gives way to an update's, so it counts as free.
-    unload_idle()
-    gc.collect()
+    heap = collected_heap()
     facts = {
-        "heap": free_heap(),
+        "heap": heap,
         "interpreter": NAME,
         "mpy": sys.implementation._mpy & 0xFF,
         "state": versions.now()[1],

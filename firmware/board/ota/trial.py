@@ -9,7 +9,7 @@ nearly full.
 import asyncio
 import sys
 
-from board.ota.excuses import SHORT_HEAP
+from board.ota.excuses import SHORT_HEAP, SHORT_LOAN, UNLENT
 from board.supervision import safe_mode
 from raft.interpreter import IS_CLIENT, ticks_diff, ticks_ms
 
@@ -115,6 +115,9 @@ class Trial:
     def _measure(self, is_final: bool) -> None:
         from board.ota.acceptance import try_accept
 
+        unlent = self.wifi and self.wifi.facts.get("unlent")
+        if unlent and SHORT_LOAN not in self._excused:
+            return self.fail(UNLENT % unlent)
         is_lenient = IS_CLIENT or SHORT_HEAP in self._excused
         why = try_accept(self.tasks, self.node, self._folder, is_lenient)  # type: ignore[arg-type]
         if why and is_final:

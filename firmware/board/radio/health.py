@@ -8,11 +8,13 @@ import gc
 import esp32
 
 from raft.interpreter import IS_CLIENT, MAY_USE_ESPNOW, SMALL_HEAP, WAKES_LATE, free_heap
-from raft.limits import HEAL_BYTES, RADIO_BYTES
+from raft.limits import RADIO_BYTES
 
 INTERNAL_DATA = 0x804  # MALLOC_CAP_INTERNAL | MALLOC_CAP_8BIT: the radio can't do with PSRAM alone
 GROWTH_BYTES = 4096  # a heap that exceeds its plan by less is only rounded differently
 CHECKS_PER_MINUTE = 6
+CHECK_S = 60 // CHECKS_PER_MINUTE
+DEAF_S = 3  # in a row, after which a node without memory for its radio restarts
 
 
 class Health:
@@ -23,7 +25,9 @@ class Health:
     """
 
     NAME = "wifi"
-    EVERY = 80  # steps: ten seconds
+    EVERY = 8  # steps: a second
+    _seconds = 0  # since the last check
+    _deaf_s = _heard = _sent = 0  # the latter two count datagrams, as of the last step
 
     def __init__(self, tasks, node, wifi, link) -> None:
         self.tasks = tasks
@@ -37,6 +41,13 @@ class Health:
         measure_radio(tasks.lives.facts)
 
     def step(self) -> None:
+        if not IS_CLIENT:
+            self._check_memory()
+        self._seconds = (self._seconds + 1) % CHECK_S
+        if not self._seconds:
+            self.check()
+
+    def check(self) -> None:
         wifi = self.wifi
         self._listen()
         measure_radio(self.tasks.lives.facts)
@@ -50,8 +61,6 @@ class Health:
         faulty = self._faulty_checks = self._faulty_checks + 1 if is_faulty else 0
         checks = max(offline, faulty)
         if checks and checks % CHECKS_PER_MINUTE == 0:
-            if not IS_CLIENT and WAKES_LATE:  # on a board
-                self.node.make_room(HEAL_BYTES)
             from board.radio.heal import heal
 
             heal(self, offline // CHECKS_PER_MINUTE, faulty // CHECKS_PER_MINUTE)
@@ -70,20 +79,24 @@ class Health:
         self._received = received
         if not IS_CLIENT and self.is_alone and not was_alone:
             node.events("alone", heard=0, of=expected, **self.wifi.facts)
-            self.check_memory()
 
-    def check_memory(self) -> None:
-        """End the node if Python's heap has taken what the radio needs, and still holds it."""
-        facts = self.tasks.lives.facts
-        if measure_radio(facts):
+    def _check_memory(self) -> None:
+        """End the node if its radio lacks memory, and has stopped receiving or sending."""
+        facts, endpoint = self.tasks.lives.facts, self.node.endpoint
+        measure_radio(facts)
+        is_silent = endpoint.received == self._heard or endpoint.sent == self._sent
+        is_deaf = is_silent and facts["idf_free"] < RADIO_BYTES and self.node.others()
+        self._heard, self._sent = endpoint.received, endpoint.sent
+        self._deaf_s = self._deaf_s + 1 if is_deaf else 0
+        if self._deaf_s >= DEAF_S:
             self.node.failed("wifi", MemoryError(
                 "Wi-Fi has %d bytes left, too few to send: the app or the store is too "
                 "large for this board (room_kb)" % facts["idf_free"]
             ))  # fmt: skip
 
 
-def measure_radio(facts: dict) -> bool:
-    """Put ESP-IDF's heap into those fields. Returns whether Python's heap has starved the radio."""
+def measure_radio(facts: dict) -> None:
+    """Put ESP-IDF's heap into those fields."""
     free = largest = lowest = 0
     for region in esp32.idf_heap_info(INTERNAL_DATA):
         free += region[1]
@@ -96,4 +109,3 @@ def measure_radio(facts: dict) -> bool:
         facts["idf_taken"] = taken
     else:  # MicroPython returns an area of its heap when that is empty again
         facts.pop("idf_taken", None)
-    return taken > GROWTH_BYTES and free < RADIO_BYTES

@@ -11,7 +11,6 @@ from binascii import crc32
 from board.radio.espnow import EVERYBODY, EspNow
 from board.supervision.tasks import STEP_MS
 from raft.interpreter import MAY_JOIN, sleep_ms, ticks_diff
-from raft.limits import REVIEW_BYTES
 from raft.wire.handshake import Greeter
 from raft.wire.messages import CHANNEL, HELLO, HIDDEN, REPLY, STATUS, heads_of
 from raft.wire.udp import Endpoint
@@ -76,8 +75,6 @@ class Link(Endpoint):
 
     def roam(self):
         if not self.roaming:
-            self._node.gate.forget_all()  # for the heap
-            self._node.make_room(REVIEW_BYTES)
             from board.radio.roaming import Roaming
 
             self.roaming = Roaming(self._node, self, self._wifi)  # type: ignore[assignment]

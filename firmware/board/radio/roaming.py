@@ -86,7 +86,6 @@ class Roaming:
         except (OSError, RuntimeError):
             return  # it is still leaving the access point, or the channel isn't allowed here
         self.tuned = channel
-        self._node.gate.forget_all()  # which makes up for this module's heap
         self._link.greeter.look()
 
     def _request(self, what: int) -> None:

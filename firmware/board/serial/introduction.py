@@ -1,14 +1,13 @@
 """What a board tells of itself when somebody asks on its serial line. Loaded then."""
 
-import gc
 import sys
 
 import machine
 
 from board.radio.health import measure_radio
-from raft.interpreter import IS_CLIENT, free_heap
+from raft.heap_gate import collected_heap
+from raft.interpreter import IS_CLIENT
 from raft.interpreter import NAME as INTERPRETER
-from raft.loader import keep_status_code, unload_idle
 
 
 def introduce(node, events, deployed, wifi, counts):
@@ -54,15 +53,13 @@ def _runs(jobs: dict) -> str:
 
 def memory(node):
     """(free bytes of heap, bytes that more keys and values may still take of them)"""
-    keep_status_code(False)  # the polls of a deployment would keep it loaded
-    unload_idle()
-    gc.collect()  # what is garbage isn't in use
+    heap = collected_heap() or 0
     if IS_CLIENT:
-        return free_heap() or 0, 0
+        return heap, 0
     store = node.sessions.machine.default if node else None
     if hasattr(store, "flash_bytes"):
-        return free_heap() or 0, max(0, store.free())
-    return free_heap() or 0, max(0, store.max_bytes - store.used) if hasattr(store, "used") else 0
+        return heap, max(0, store.free())
+    return heap, max(0, store.max_bytes - store.used) if hasattr(store, "used") else 0
 
 
 def link(wifi):

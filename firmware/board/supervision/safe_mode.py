@@ -17,7 +17,7 @@ import machine
 
 from board.record import HAS_APP, RECORD_BYTES, RUNNING, SELF_RESTART, WHY
 from raft.interpreter import free_heap, ticks_diff, ticks_ms
-from raft.limits import SHORT_BYTES
+from raft.limits import MARGIN_BYTES
 from raft.refusals import StoreError
 
 CRASHES = 3
@@ -128,7 +128,7 @@ class Lives:
         self.record[END] = _MEMORY if is_starved else _CRASH
         # If the heap has room after a collection, the app doesn't hold too much: fragmentation or
         # load was the cause. If that repeats, a node without its app is better than safe mode.
-        if is_starved and self._life and not self.starved and (free_heap() or 0) >= SHORT_BYTES:
+        if is_starved and self._life and not self.starved and (free_heap() or 0) >= MARGIN_BYTES:
             if self.crashes < CRASHES - 1:
                 self.record[HAS_APP] = 0
             else:

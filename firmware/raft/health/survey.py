@@ -17,6 +17,7 @@ from raft.health.summaries import (
     standing,
     summary,
 )
+from raft.heap_gate import VERDICT, optional, take_turn
 from raft.interpreter import (
     IS_CLIENT,
     MAY_USE_ESPNOW,
@@ -26,8 +27,7 @@ from raft.interpreter import (
     ticks_diff,
     ticks_ms,
 )
-from raft.limits import CLIENT_CODE_BYTES, RADIO_STATUS_BYTES, VERDICT_BYTES
-from raft.node.server.memory import make_room
+from raft.refusals import Busy
 from raft.requests import NotCommitted
 from raft.wire.client_codec import caller_of
 from raft.wire.messages import BUSY, MAX_NUMBER, OK, STATUS
@@ -36,6 +36,7 @@ from raft.wire.udp import Endpoint
 ATTEMPTS = 5  # for each member; the first may only fetch its challenge
 WAIT_MS = 500  # for the reply to one of them
 POLL_MS = 20
+SURVEYS = 3  # that are begun, if the heap's gate refuses or evicts each
 DOUBT_AT = 17  # in messages.SHORT_STATUS
 FAR_BEHIND = 64  # entries
 
@@ -45,6 +46,15 @@ _callers: dict = {}
 
 async def survey(node) -> dict:
     """See `program.Node.health`."""
+    for _ in range(SURVEYS):
+        try:
+            return await optional(_survey, node)
+        except Busy:
+            pass
+    raise NotCommitted("the heap has no room for a status now")
+
+
+async def _survey(node) -> dict:
     while not node.core:
         if not SMALL_HEAP:
             requests.require_running(node)
@@ -91,18 +101,18 @@ async def survey(node) -> dict:
     if leader:
         for name in schedule_names(summaries):
             runs[name] = await _last_run(node, name)
-    if SMALL_HEAP and not IS_CLIENT:
-        await _require_room(node, VERDICT_BYTES)
+    await _take_turn()
     from raft.health.verdict import judge
 
     return judge(members, leader, last, summaries, runs, clients, () if clients else [node.id])
 
 
-async def _require_room(node, size: int) -> None:
-    # The last status has taken most of a heartbeat, and stale words on the stack still keep it.
-    await sleep_ms(0)
-    if not make_room(node, size):
-        raise NotCommitted("the heap has no room for a status now")
+async def _take_turn() -> None:
+    """Raises Busy."""
+    if SMALL_HEAP:
+        # The last status has taken most of a heartbeat, and stale words on the stack still keep it.
+        await sleep_ms(0)
+        await take_turn(VERDICT)
 
 
 async def _all_statuses(node, members: list) -> dict:
@@ -143,17 +153,19 @@ async def member_status(node, member: int):
 
 
 async def _page(node, member: int, request: bytes):
+    if not request:
+        await _take_turn()
     if IS_CLIENT:
         number = draw(2, MAX_NUMBER)  # All attempts have it, so that a late reply counts too.
+        fault = None
         for _ in range(ATTEMPTS):
             reply = await node.connection.ask(member, STATUS, request, WAIT_MS, POLL_MS, number)
             if reply and reply[0] == OK:
                 return json.loads(reply[1])
             if reply and reply[0] == BUSY:
-                return _fault_in(reply[1])
-        return None
-    if SMALL_HEAP:
-        await _require_room(node, CLIENT_CODE_BYTES)
+                fault = _fault_in(reply[1])
+                await sleep_ms(WAIT_MS)
+        return fault
     if member == node.id:
         from raft.node.report.status import status_in_turns
 
@@ -161,10 +173,7 @@ async def _page(node, member: int, request: bytes):
     address = node.clients.get(member)
     reply = address and await _request(node, member, address, request)
     if MAY_USE_ESPNOW and not reply and member in getattr(node.endpoint, "macs", ()):
-        if not SMALL_HEAP or make_room(node, RADIO_STATUS_BYTES):
-            reply = await _request(node, member, None, request)
-        elif not node.core.leading:  # The leader still knows who takes part.
-            raise NotCommitted("the heap has no room for a status now")
+        reply = await _request(node, member, None, request)
     return reply
 
 
@@ -178,6 +187,7 @@ async def _request(node, member: int, address, request: bytes):
     else:
         endpoint = Endpoint(None, node.codec.buf)  # that buffer is free whenever a task runs
         endpoint.joins = False  # the length field of a reply may include a pace
+    fault = None
     try:
         for _ in range(ATTEMPTS):
             endpoint.send(caller.frame(caller.request(member, STATUS, number, request)), address)
@@ -189,11 +199,15 @@ async def _request(node, member: int, address, request: bytes):
                 frame = endpoint.receive()
                 reply = frame and caller.read(frame)
             if reply and reply[:3] == (member, number, OK):
+                if not request:  # Other work may have taken the heap during the wait.
+                    await take_turn(VERDICT)
                 return json.loads(reply[4])
             if reply and reply[:3] == (member, number, BUSY):
-                return _fault_in(reply[4])
+                fault = _fault_in(reply[4])
+                await sleep_ms(WAIT_MS)  # Its shortage is usually over by then.
     finally:
         endpoint.close()
+    return fault
 
 
 def _fault_in(short_status: bytes) -> str:

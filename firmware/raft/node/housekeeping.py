@@ -1,7 +1,7 @@
 """What a node does regularly besides consensus."""
 
+from raft.heap_gate import end_tick
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, ticks_ms
-from raft.loader import unload_idle
 from raft.node.pacing import Pacing
 from raft.refusals import Refused
 from raft.state.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, OUTAGE_MS, entry
@@ -57,7 +57,7 @@ class Housekeeping(Pacing):
             self._reporter.on_report_due()
             if SMALL_HEAP:
                 self.gate.forget_idle(self.now)  # type: ignore[arg-type, unused-ignore]
-        unload_idle()
+        end_tick()
 
     def _use_quiet(self):
         """Nothing is to be sent for a while: erase a sector, or write a slice of a snapshot."""

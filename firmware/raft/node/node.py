@@ -155,8 +155,6 @@ class Node(Lifecycle):
                 return False
         elif m.kind <= messages.VOTE and m.kind != messages.PRE_VOTE_REPLY:
             self._reporter.on_vote_request(m)
-        elif SMALL_HEAP and m.kind == messages.SNAPSHOT and not self.core.log.coming:
-            self.make_room()
         return self.core.step(m) or self.applied < self.core.commit
 
     def _drop_frame(self) -> None:

@@ -3,13 +3,12 @@
 from raft import interpreter, version
 from raft.consensus.constants import ELECTION_MS, HEARTBEAT_MS
 from raft.consensus.raft import Raft
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, ticks_ms
-from raft.limits import SHORT_BYTES, SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_ms
+from raft.limits import SMALL_STATE_KB, STATE_KB, WATCH_KB
 from raft.loader import BEFORE_FOUNDING, end_stage
 from raft.node.capacity.capacities import Capacities
 from raft.node.events import Events
 from raft.node.report.reporter import Reporter
-from raft.node.server.memory import make_room
 from raft.node.server.service import Service
 from raft.state.blobs import Blobs
 from raft.state.kv import KeyValue
@@ -34,7 +33,6 @@ MAX_FLASH_KB = 120
 REPORT_MS = 2000  # between two `stat` events
 DEAD_S = 600  # without a word from a voter: it is taken for dead
 LEAST_VOTERS = 3  # that are left when the dead are removed
-DEFER_MS = 1000  # see `should_defer`
 
 
 class Wiring:
@@ -46,8 +44,8 @@ class Wiring:
     (board/supervision/watchdog.py). facts: dicts of what `stat` events and the status tell beside
     the node's own; about: what only the status does. on_update: None, or answers orders of the
     cluster's owner that bring another version (board/ota/update.py). idle: None, or an iterator
-    that takes a step whenever the node has nothing to do (board/memory/heap.py). evict: None, or
-    frees heap that the board can do without (server/memory.py). Raises ConfigError.
+    that takes a step whenever the node has nothing to do (board/memory/heap.py).
+    Raises ConfigError.
 
     own_max_bytes: its capacity in RAM for keys and values; `own_kv.max_bytes` is the cluster's.
     own_flash_bytes: its capacity for long values besides.
@@ -59,7 +57,6 @@ class Wiring:
     is_offline = False  # it is open, and its board's first attempt to join is under way
     own_flash_bytes = 0
     _watch_kb = WATCH_KB  # One more instance attribute would enlarge the node's dict on a board.
-    _short_since = None  # the ticks of the first deferral since the heap last had room
 
     def __init__(self, config, machine=None, events=None):
         found = config.get("checked")
@@ -90,7 +87,7 @@ class Wiring:
         self.tick_count = 0
         self.facts = []
         self.about = {}
-        self.on_update = self.idle = self.evict = None
+        self.on_update = self.idle = None
         self._heartbeat_ms = config.get("heartbeat_ms", HEARTBEAT_MS)
         self.dead_ms = config.get("dead", {}).get("after_s", DEAD_S) * 1000
         self._report_ms = config.get("report_ms", REPORT_MS)
@@ -151,7 +148,6 @@ class Wiring:
         )  # fmt: skip
         self.compaction = Compaction(self.store, self.core, self.sessions)
         if SMALL_HEAP:
-            self.compaction.make_room = self.make_room  # type: ignore[assignment]
             self._use_blobs(partition, min(config.get("flash_kb", 0), MAX_FLASH_KB) * 1024)
         if HAS_PSRAM:
             from raft.node.capacity.admission import Admission
@@ -220,10 +216,12 @@ class Wiring:
             self.changes = Changes(self._watch_kb * 1024, self.applied, self.own_kv.blobs)
             self.sessions.machine.default.on_change = self.changes.add
 
-    def drop_changes(self) -> None:
-        """Free the latest changes, unless the app watches them."""
-        if not self.app_watches:
-            self.changes = self.sessions.machine.default.on_change = None
+    def evict_changes(self) -> bool:
+        """A tenant of the heap's gate, unless the app watches. Clients' watches then get `Gone`."""
+        if self.app_watches or not self.changes:
+            return False
+        self.changes = self.sessions.machine.default.on_change = None
+        return True
 
     def drop_state(self) -> None:
         """Empty the state, and apply nothing until a snapshot arrives (capacity/overfull.py)."""
@@ -232,23 +230,6 @@ class Wiring:
         self.core.delay_ms = self.core.election_high  # The other voters campaign first.
         self.compaction.restored = False
         self.applied = self.own_kv.max_bytes = self.own_kv.flash_bytes = 0
-
-    def make_room(self, size: int = SNAPSHOT_BYTES) -> bool:
-        """See server/memory.py."""
-        return make_room(self, size)
-
-    def should_defer(self) -> bool:
-        """Whether work that will be retried, and that loads code, should wait for more heap.
-
-        A large write, or a job that records a run, takes several KB until it is committed. If the
-        heap stays short for longer than DEFER_MS, the work goes on.
-        """
-        if self.make_room(SHORT_BYTES):
-            self._short_since = None
-            return False
-        if self._short_since is None:
-            self._short_since = self.now
-        return 0 <= ticks_diff(self.now, self._short_since) < DEFER_MS
 
     def counted(self) -> int:
         """What the store's contents take of `own_max_bytes`."""

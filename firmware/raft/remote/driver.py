@@ -4,8 +4,8 @@ import asyncio
 
 from raft import interpreter, requests
 from raft.consensus.constants import FOLLOWER
+from raft.heap_gate import end_tick
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.loader import unload_idle
 from raft.node.events import Events
 from raft.node.report.app_fields import app_fields
 from raft.node.report.job_fields import job_fields
@@ -79,7 +79,7 @@ class Driver:
                 await sleep_ms(TICK_MS)
                 self.tick_count = (self.tick_count + 1) & 0xFFFFFF
                 self.core.leader = connection.leader
-                unload_idle()
+                end_tick()
                 if self.tick_count % REPORT_TICKS == 0:
                     self._report()
                     if self._agent and not self.is_wanted(AGENT_MS):

@@ -27,13 +27,23 @@ When no other room is left, the node writes its snapshot five times as fast, and
 meanwhile.
 """
 
-from raft.interpreter import MAY_ADD_MACHINE, SMALL_HEAP, free_heap
-from raft.limits import EARLY_SNAPSHOT_BYTES
+import sys
+
+from raft.heap_gate import SLICE, footprints, make_room
+from raft.interpreter import MAY_ADD_MACHINE, SMALL_HEAP
 from raft.members import MAX_BYTES
 from raft.refusals import Busy
 from raft.storage.ring import RESERVE
 from raft.storage.sector import SECTOR_BYTES, SLICED_BYTES
-from raft.wire.messages import MAX_NUMBER, MAX_PIECE
+from raft.wire.messages import MAX_DATA, MAX_NUMBER, MAX_PIECE
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable, Iterator
+
+    from raft.consensus.raft import Raft
+    from raft.storage.log import Log
+    from raft.storage.ring import Snapshot
 
 # One slice pays for so many bytes of entries, at most and at least.
 SLICE_PAYS_BYTES, MIN_SLICE_PAYS_BYTES = 256, 32
@@ -63,21 +73,31 @@ def sectors_needed(max_bytes):
     return RESERVE + 4 * snapshot_sectors(max_bytes) + 2
 
 
+class Writer:
+    """A snapshot that is being written. write_out.py has its functions."""
+
+    core: "Raft"
+    log: "Log"  # of that core
+    coming: "Snapshot"  # as the store has it
+    chunks: "Iterator[bytes | bytearray]"  # that the state machine has yet to give
+    rest: bytes  # of the last chunk
+    blob: "bytearray | None" = None  # whose value follows that
+    copied: int  # of that value, in bytes
+    extents: bytearray  # where those have gone
+
+
 class Compaction:
     """Compacts the log of `core` in `store`, whose state machine is `machine` (Sessions).
 
     restored: whether the machine has the state of the store's snapshot, or a later one.
     wanted: an index; until a snapshot reaches it one is due, however short the log is.
-    most_entries: behind the snapshot, unless they take fewer bytes than it does, or the heap is
-    short, as during a resumed run.
+    most_entries: behind the snapshot, unless they take fewer bytes than it does.
     haste: in sixteenths, how much longer the log counts than it is. It differs between members,
     so that they don't all write a snapshot at the same time (report/incidents.py).
-    make_room: None, or called before the code for a snapshot is loaded.
     is_allowed: false while the machine lacks a part of the state (board/ota/update.py).
     """
 
     most_entries = MAX_NUMBER
-    make_room = None
     is_allowed = True
 
     def __init__(self, store, core, machine):
@@ -121,7 +141,6 @@ class Compaction:
         is_long = (store.last - snapshot.index) * sixteenths // 16 >= self.most_entries
         is_long = is_long and log_bytes // 16 * sixteenths >= snapshot.size
         if SMALL_HEAP:  # likewise: leave room for a snapshot that is broken off, and two more
-            is_long = is_long and free_heap() >= EARLY_SNAPSHOT_BYTES
             size = snapshot.size // SLICED_BYTES + 2
             is_long = is_long or used >= max(2 * size, store.sectors - RESERVE - 3 * size)
         return (is_long or used >= store.sectors * share // of) and not self._is_moving()
@@ -148,7 +167,7 @@ class Compaction:
                 return False
         if applied > store.snapshot.index:
             return True
-        if log.offered > log.last > applied:  # see `Writer._end`
+        if log.offered > log.last > applied:  # see `write_out._end`
             return not store.has_room(MAX_PIECE)
         if SMALL_HEAP and applied < log.last:
             return False  # it would take the room that a leader's snapshot may need
@@ -166,16 +185,21 @@ class Compaction:
         debt, self._written = store.bytes - self._written, store.bytes  # void without a slice
         if self.writer is None and not self.is_due() or not store.can_end_snapshot():
             return False
+        if SMALL_HEAP and not self._has_heap():
+            return False
         writer = self.writer
         if writer is None:
             from raft.storage.snapshot_start import try_to_start
 
-            writer = try_to_start(self, applied)
+            # This keeps the linker from moving the code of the chunks, which a writer refers to.
+            writer = try_to_start(self, applied, self._sessions.snapshot)
         # Another one, from the leader, may have taken its place.
         has_written = writer is not None and store.coming is writer.coming
-        if has_written and not writer.write_slice():
+        if has_written:
+            from raft.storage.write_out import count_sectors, write_slice
+        if writer and has_written and not write_slice(writer):
             self.writer = writer
-            store.snapshot_sectors = max(1, self._sectors - writer.count_sectors())
+            store.snapshot_sectors = max(1, self._sectors - count_sectors(writer))
             # Entries between slices take room twice (`count_sectors`). At this rate, a whole
             # snapshot lets them use up less than two thirds of the spare sectors.
             spare = store.sectors - store.used_sectors() - store.snapshot_sectors - RESERVE - 1
@@ -188,7 +212,13 @@ class Compaction:
             self._written = store.bytes
         return has_written
 
-    def _new_writer(self, applied: int):
+    def _has_heap(self) -> bool:
+        """A slice can wait while a takeover has the heap, unless that needs room in the log."""
+        if "raft.storage.write_out" in sys.modules:
+            return True
+        return make_room(footprints[SLICE]) or not self._store.has_room(MAX_DATA)
+
+    def _new_writer(self, applied: int, chunks: "Callable[[], Iterator]"):
         """The writer of a new snapshot; None if it has to wait."""
         core = self._core
         if not (self.is_allowed and self.restored and self._may_free(applied)):
@@ -196,19 +226,17 @@ class Compaction:
         members = core.members_at(applied)
         if members is None:
             return None  # later ones are committed: soon they will be applied
-        if self.make_room:
-            self.make_room()
-        from raft.storage.write_out import Writer
+        from raft.storage.write_out import begin_writing
 
         if MAY_ADD_MACHINE:
             try:
-                writer = Writer(core, self._sessions, applied, members)
+                writer = begin_writing(Writer(), core, chunks(), applied, members)
             except Busy:  # An app's machine gives no snapshot, so the log has to stay.
                 return None
             core.log.coming = None
             return writer
         core.log.coming = None
-        return Writer(core, self._sessions, applied, members)
+        return begin_writing(Writer(), core, chunks(), applied, members)
 
     def keep_pace(self, applied: int) -> bool:
         """Write PACE_SLICES slices if the node is in debt. Returns whether it has written all."""

@@ -133,12 +133,11 @@ class Gate:
     keys: of the cluster (list of seal.Key). buf: where answers are written. forged, repeated,
     limited, strangers: how many datagrams were refused because of the tag, had been there before,
     were too many of a credential, or too many by channels that aren't known. limit: of the latter;
-    whoever is known is let in however many others there are. most: channels that it remembers.
+    whoever is known is let in however many others there are.
     has_missed: whether the datagram before the last request, by the same channel, hasn't come.
     is_secret: whether it encrypts every result; otherwise only that of an encrypted request.
     """
 
-    most = MAX_CHANNELS
     _swept_at = _swept_clock = 0  # ticks, and `_clock`, at the last sweep of `forget_idle`
 
     def __init__(self, node, keys, draw, buf, is_secret: bool = True):
@@ -250,7 +249,7 @@ class Gate:
             own = [other for other in self.channels if other[1] == name[1]]
             if name[1] != OWNER and len(own) >= MAX_OWN_CHANNELS:
                 self._forget_one(own)
-            while len(self.channels) >= self.most:
+            while len(self.channels) >= MAX_CHANNELS:
                 self._forget_one(self.channels)
         channel = self.channels[name] = _Channel(challenge)
         return channel
@@ -260,14 +259,16 @@ class Gate:
         known, channel, _ = guest
         return self.channels.get((known.key_number, known.number, known.role, channel))
 
-    def forget_all(self) -> None:
-        """Free the memory of all channels and credentials; their clients need a new challenge."""
+    def evict_channels(self) -> bool:
+        """A tenant of the heap's gate. The clients of all channels then need a new challenge."""
         # Without a channel, no request can be replayed. A heap that stays short calls this so often
         # that a new challenge each time would be outdated before any client could use it.
-        if self.channels:
-            self.challenge = nonce(self._draw)
+        if not self.channels:
+            return False
+        self.challenge = nonce(self._draw)
         self.channels = {}
         self._credentials = {}
+        return True
 
     def forget_idle(self, now: int) -> None:
         """Forget the owner's unused channels: each run of raftctl leaves one behind.

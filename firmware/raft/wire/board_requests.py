@@ -6,7 +6,7 @@ of these types, and its data. A reply begins with DONE, or with FAILED and the r
 
 TYPE_AT, DATA_AT = 5, 6  # offsets in a request
 DONE, FAILED = b"+", b"-"
-OUT_OF_TURN = b"-out of turn"
+OUT_OF_TURN, BUSY = b"-out of turn", b"-busy"
 
 # An update (board/ota/update.py) starts with either of these, which may have any sequence number.
 BEGIN = 0  # Restart without the app. The reply is JSON (board/ota/facts.py).

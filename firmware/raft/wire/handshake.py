@@ -30,7 +30,6 @@ some seconds without a question.
 
 import struct
 
-from raft.interpreter import SMALL_HEAP
 from raft.wire import udp
 from raft.wire.messages import HEADER_BYTES, HELLO, MARK
 from raft.wire.seal import NONCE_BYTES, TAG_BYTES, nonce
@@ -121,10 +120,9 @@ class Greeter:
             return
         for peer in self._addresses if is_alone else ():
             self.asked[peer] = NOTHING  # who has answered may have moved since
-        if not (SMALL_HEAP and self._node.should_defer()):
-            from raft.wire import questions
+        from raft.wire import questions
 
-            questions.send(self)
+        questions.send(self)
         self._quiet_ms = 0
         self._left_ms = self._pause_ms
         self._pause_ms = min(2 * self._pause_ms, LAST_PAUSE_MS)
@@ -193,8 +191,7 @@ class Greeter:
         if key is None or frame[3] not in (self._node.id, EVERYBODY) or not key.is_hello(frame):
             self.forged += 1
             return True
-        # Its own broadcast may have come back. A hello that is deferred counts as lost.
-        if frame[2] != self._node.id and not (SMALL_HEAP and self._node.should_defer()):
+        if frame[2] != self._node.id:  # Its own broadcast may have come back.
             from raft.wire import hellos
 
             hellos.receive(self, key, bytes(frame), sender)

@@ -11,12 +11,17 @@ from host_tools.cli.options import NOT_POSSIBLE, Failure
 from host_tools.config.cluster import Cluster
 from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.checks.apps import Build
-from host_tools.ops.memory import board_plan, memory_advice
+from host_tools.ops.memory import memory_advice
 from host_tools.toolchain import symbols
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.memory.plan import HEAP
 from host_tools.ui import tables
+
+LARGE_LOAN = (
+    "This assumes that the radio can lend that much, as an ESP32's can up to MicroPython 1.28. "
+    "`deploy` fails on a board that can't."
+)
 
 
 def report(described: Cluster, as_json: bool, force: bool = False) -> None:
@@ -39,9 +44,6 @@ def report(described: Cluster, as_json: bool, force: bool = False) -> None:
     else:
         for build in builds:
             _print(build)
-        is_known = any(board_plan.is_known(described.folder, node) for node in described.nodes)
-        if described.has_boards and not is_known and any(build.is_small for build in builds):
-            click.echo("This assumes new boards. A running node keeps its capacity.", err=True)
         for note in dict.fromkeys(note for row in rows for note in row["warnings"]):
             click.echo(f"warning: {note}", err=True)
     worst = max(builds, key=lambda build: build.memory.missing if build.is_small else 0)
@@ -80,6 +82,8 @@ def _print(build: Build) -> None:
     for name, size in rows:
         table.add_row(Text(name), f"{size:,}")
     tables.console().print(table)
+    if build.is_small and memory.loan > memory.sure_loan and not memory.missing:
+        click.echo(LARGE_LOAN, err=True)
     if build.board.is_released:
         click.echo("This assumes that `raftctl up` has released Bluetooth's memory.", err=True)
     elif build.is_small and memory.heap == HEAP:

@@ -14,18 +14,9 @@ from host_tools.device.detect import Asked, Facts
 from host_tools.device.heaps import Measured
 from host_tools.device.repl import Repl
 from host_tools.ops.deploy.outcome import DeployError
-from host_tools.ops.deploy.plan import CONFIG
-from host_tools.ops.memory import board_plan
-from host_tools.ops.memory.capacity import TooSmall, note_capacities, planned, replies, shrinks
+from host_tools.ops.memory.capacity import TooSmall, planned, replies, shrinks
 
 # This finds the capacity of a node that the network doesn't reach.
-ROOM_KB = f"""
-import json
-try:
-    print(int(json.load(open({CONFIG!r}))["room_kb"]))
-except Exception:
-    print(0)
-"""
 
 
 def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force: bool) -> None:
@@ -51,8 +42,6 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
         raise DeployError(f"{repl.port} {flashing.other_log(log, kind)}")
     before = heaps.load(described, member)
     _save(described, member, measured)
-    if facts.node == member.id and not board_plan.is_known(described.folder, member.id):
-        board_plan.note_reported(described, member, repl.value(ROOM_KB))
     # PSRAM's measured size varies a little, and has no effect on the room.
     has_lost_romfs = before.has_romfs and not (measured.has_romfs or measured.has_psram)
     has_lost = has_lost_romfs or before.is_released and not measured.is_released
@@ -70,7 +59,7 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
 
 
 def note_memory(described: Cluster, member: Member, seen: Asked | Status) -> None:
-    """Record the PSRAM, released memory and capacity of a board, by cable or from its status.
+    """Record the PSRAM and the released memory of a board, by cable or from its status.
 
     Raises DeployError, FileError.
     """
@@ -88,10 +77,6 @@ def note_memory(described: Cluster, member: Member, seen: Asked | Status) -> Non
         chip = boards.load(member.board, project=described.folder).chip
         variant = boards.SPIRAM if chip == "esp32" else variant
         _save(described, member, Measured(PSRAM_BYTES, variant))
-    if not isinstance(seen, Asked):
-        board_plan.note_status(described, member, seen)
-    elif seen.takes_part and seen.node == member.id:
-        note_capacities(described, [member.id])
 
 
 def _save(described: Cluster, member: Member, measured: Measured) -> None:

@@ -21,6 +21,12 @@ class ProgramError(VersionInDoubt):
     """The program can't run, or fails: on other boards, too, most likely."""
 
 
+def status_bytes(config: Mapping[str, Any]) -> int:
+    """The free heap from which on the gate of a board with that configuration admits a status."""
+    size: int = limits.MARGIN_BYTES + config.get("footprints", [0])[0]
+    return size
+
+
 class Heap(NamedTuple):
     """As a board has measured it, in bytes. room: what more keys and values may take of `free`.
 
@@ -55,14 +61,13 @@ class Heap(NamedTuple):
             f"it takes {-self.free:,} bytes of memory more than the board can take from its radio"
         )
 
-    @property
-    def warning(self) -> str:
-        """Empty unless a full store would leave no heap for a status.
+    def warning(self, status_bytes: int) -> str:
+        """Empty unless the app's own allocations leave a full store too little heap for a status.
 
         A figure from a trial is too low to judge by. The first board that gets a version is
         measured after its trial, so a real shortage still gets its warning there.
         """
-        needed = self.room + limits.MIN_STATUS_BYTES - TRIAL_CODE_BYTES * self.at_trial_end
+        needed = self.room + status_bytes - TRIAL_CODE_BYTES * self.at_trial_end
         if self.during_trial or self.free >= needed:
             return ""
         return (

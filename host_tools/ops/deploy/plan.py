@@ -80,18 +80,12 @@ def outputs(described: Cluster, member: Member) -> frozenset[Output]:
 def record(
     described: Cluster, config: Mapping[str, Any], deployed: str, has_run: bool = True
 ) -> None:
-    """Keep the symbols, outputs and capacity of that deployment; see `symbols.save`."""
+    """Keep the symbols, outputs and inputs of that deployment; see `symbols.save`."""
     guarded = outputs(described, described.everyone[config["id"]])
     app = _app_hash(config, described)
     known = built(config, described).symbols
     symbols.save(described.folder, config["id"], deployed, known, has_run, guarded, app)
-    record_capacity(described, config)
-
-
-def record_capacity(described: Cluster, config: Mapping[str, Any]) -> None:
-    if "room_kb" in config:
-        inputs = board_plan.inputs(built(config, described))
-        board_plan.save(described.folder, config["id"], board_plan.Kept(config["room_kb"], inputs))
+    board_plan.save_inputs(described.folder, config["id"], built(config, described))
 
 
 def _app_hash(config: Mapping[str, Any], described: Cluster) -> str:
@@ -124,15 +118,15 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         config = described.config(member.id, secrets.keys)
     config["board"] = board_config(described, member, kind)
     config["wifi"] = {"ssid": wifi.ssid, "password": wifi.password}
-    # A board starts the page's server as its app, which has no name if there is no other.
+    # The page's server needs an app, which has no name if there is no other.
     if app := described.app_of(member) or ({"name": ""} if described.page_port(member) else {}):
         config |= app_settings.config(app)
         made = built(config, described)
         if made.entry != f"apps.{app['name']}":
             config["entry"] = made.entry
         if PAGE_KEY in config["board"]:
-            config["app"][page.SETTING] = page.config(described, member, secrets, made.entry)
-            config["entry"] = page_server.MODULE
+            config["app"][page.SETTING] = page.config(described, member, secrets)
+            config["entry"] = f"{page_server.MODULE} {made.entry}"
         if app["name"]:
             main = building.main_file(app["name"], described.folder)
             config["source"] = app_folder.source_id(main, described.app)
@@ -210,7 +204,8 @@ def too_large(config: Mapping[str, Any], described: Cluster, has_romfs: bool = F
     """Why the app doesn't fit into the heap of its kind of board; empty if it does."""
     board = {**config["board"], "romfs": True} if has_romfs else config["board"]
     made = built({**config, "board": board}, described)
-    return memory_advice.refusal(made.memory, made.board)
+    memory = board_plan.of(described, described.everyone[config["id"]], made)
+    return memory_advice.refusal(memory, made.board)
 
 
 def check_imports(

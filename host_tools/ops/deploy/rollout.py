@@ -40,11 +40,12 @@ from host_tools.ops.deploy.job import TROUBLE, Job, NotTried, NotUp, Report
 from host_tools.ops.deploy.judging.judge import Judge
 from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.network.route import NetworkRoute, mark_foreign
-from host_tools.ops.deploy.outcome import ProgramError, VersionInDoubt
+from host_tools.ops.deploy.outcome import ProgramError, VersionInDoubt, status_bytes
 from host_tools.ops.deploy.route import Options, Route, Turn
 from host_tools.ops.membership import quorum
 from host_tools.ops.membership.members import apply_priorities
 from host_tools.ops.memory import capacity
+from host_tools.raftlib import excuses
 from host_tools.toolchain import symbols
 
 
@@ -381,7 +382,7 @@ class Rollout:
         return Turn(
             self._reporter(job),
             is_led,
-            partial(self._judge.excused, job),
+            lambda: self._judge.excused(job) + [excuses.SHORT_LOAN] * self._options.force,
             partial(self._await_turn, job, majority),
             partial(self._on_stopped, job),
             partial(self._may_leave, job),
@@ -393,8 +394,8 @@ class Rollout:
         job.written, job.removed, job.has_vote = done.written, done.removed, done.has_vote
         job.address, job.heap, job.notes = done.address, done.heap, job.notes + done.notes
         self._note_address(job.member, done.address)
-        if done.heap and done.heap.warning and "small_heap" in job.config["board"]:
-            job.notes += (done.heap.warning,)
+        if done.heap and "small_heap" in job.config["board"]:
+            job.notes += tuple(filter(None, [done.heap.warning(status_bytes(job.config))]))
         job.room_kb = job.config.get("room_kb")
         job.mark, job.is_on_trial = done.mark, done.is_on_trial
         if done.failure:

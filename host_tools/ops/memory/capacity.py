@@ -20,12 +20,10 @@ from host_tools.client.transport.pending import ClusterError, Each, Question, St
 from host_tools.config.boards import NODE_STATE_KB, Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
-from host_tools.device import heaps
 from host_tools.ops import board_setup
 from host_tools.ops.memory import board_plan
 from host_tools.raftlib import admin, capacity, draw, kv, messages
 from host_tools.text import size
-from host_tools.toolchain import symbols
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.memory.plan import FLASH_KB, USUAL_ROOM_KB
 
@@ -93,21 +91,6 @@ def planned(described: Cluster, member: Member, kind: Board | None = None) -> Ro
     return Room(room_kb * 1024, True, 0 if described.room_kb else FLASH_KB * 1024)
 
 
-def note_capacities(described: Cluster, nodes: Iterable[int] | None = None) -> None:
-    """Query the capacity of running boards that have no record of it. Raises FileError.
-
-    nodes: by default, those that were deployed to from this folder.
-    """
-    if nodes is None:
-        nodes = [node for node in described.nodes if symbols.exist(described.folder, node)]
-    members = [described.nodes[node] for node in nodes if node in described.nodes]
-    small = [m.id for m in members if m.mac and not heaps.kind_of(described, m).has_psram]
-    if unknown := [node for node in small if not board_plan.is_known(described.folder, node)]:
-        whole, short = replies(described, unknown)
-        for node, status in {**short, **whole}.items():
-            board_plan.note_status(described, described.nodes[node], status)
-
-
 def configured(config: Mapping[str, Any]) -> Room:
     """What a board gets with that configuration."""
     room_kb = config.get("room_kb") or config.get("state_kb", NODE_STATE_KB)
@@ -119,8 +102,6 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
 
     Raises TooSmall, ClusterError, FileError.
     """
-    if member.mac:
-        note_capacities(described, told.nodes)
     with Rooms(described, min(timeout, ASK_S)) as asks:
         asked = [told.leader] if told.leader else told.nodes
         usage = _current_usage(asks.statuses(asked), parsed(asks.short_statuses))
@@ -167,7 +148,7 @@ def _require_fit(short: Statuses, room: Room, subject: str, remedy: str = "") ->
         unknown = f"it is unknown whether {subject} has room for the keys and values"
         raise TooSmall(busy.explained(short, unknown) + remedy)
     used = newest.short_ram_bytes(room.flash)
-    if used > room.bytes + kv.SETTINGS_BYTES:
+    if used > room.bytes + kv.JOB_BYTES:
         raise TooSmall(
             f"{subject} would have room for {size(room.bytes)} of keys and values, and the busy "
             f"nodes hold {size(used)}: delete some (`raftctl keys`){remedy}"

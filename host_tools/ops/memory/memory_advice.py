@@ -1,4 +1,4 @@
-"""Says why an app doesn't fit its board, or hardly does, and what would help."""
+"""Says why an app doesn't fit its board, and what would help."""
 
 from host_tools.config.target import Target
 from host_tools.toolchain.firmware.features import COUNTING_PARTS
@@ -39,29 +39,12 @@ def refusal(plan: Plan, board: Target) -> str:
             f"raise it to {enough_kb}, or remove it"
         )
     figures = ", ".join(f"{name} {size:,}" for name, size in plan.rows()[:-1])
-    figures += f", least reserve for jobs {memory.JOB_RESERVE + plan.resuming:,}" * plan.has_jobs
+    figures += f", reserve {plan.work.set_aside:,}"
     keys = f"; {own_keys(plan)}, which have no room" if plan.own_keys and not plan.chosen_kb else ""
     return (
         f"the app is too large: {plan.missing:,} bytes of memory are missing in a heap of "
         f"{plan.heap + plan.loan:,} ({figures}){keys}: {_remedies(plan, board)}; or try anyway "
         "with --force"
-    )
-
-
-def warning(plan: Plan, board: Target, fresh: Plan) -> str:
-    """Empty unless the reserve is short. fresh: the plan of a board that has no capacity yet."""
-    if not board.has_small_heap or plan.missing or not plan.is_short:
-        return ""
-    remedies = _remedies(plan, board)
-    if not board.is_client and plan.room_kb > fresh.room_kb:
-        remedies = (
-            f"it keeps its capacity of {plan.room_kb} KB until its app changes, or until you set "
-            f"`room_kb = {fresh.room_kb}` in cluster.toml"
-        )
-    return (
-        f"node and app nearly fill the heap, and leave {max(0, plan.reserve):,} bytes beside a "
-        "full store, so the board may fail to send its status, or take the radio's memory: "
-        + remedies
     )
 
 

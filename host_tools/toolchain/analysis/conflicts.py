@@ -118,10 +118,20 @@ def has_positional_ttl(sources: Mapping[str, Path]) -> bool:
 
 
 def may_resume(sources: Mapping[str, Path]) -> bool:
-    """For an app that is linked for resumed runs: False if it only ever passes `resume=False`."""
+    """False if the app only ever passes `resume=False`."""
     trees = (parsed(file) for path, file in sources.items() if path.endswith(".py"))
     words = (node for tree in trees for node in ast.walk(tree) if isinstance(node, ast.keyword))
     return {ast.unparse(word) for word in words if word.arg in ("resume", None)} != {"resume=False"}
+
+
+def may_mark_steps(sources: Mapping[str, Path]) -> bool:
+    """Whether the app may pass `repeat` to `run.sleep`, by its name or by its position."""
+    trees = (parsed(file) for path, file in sources.items() if path.endswith(".py"))
+    for node in (node for tree in trees for node in ast.walk(tree)):
+        match node:
+            case ast.keyword("repeat") | ast.Call(ast.Attribute(attr="sleep"), [_, _, *_]):
+                return True
+    return False
 
 
 def parsed(file: Path) -> ast.Module:

@@ -36,11 +36,7 @@ INDEX = "index.json"
 # All that the result depends on, beside the arguments and mpy-cross
 INPUTS = (
     (FIRMWARE, ("raft/**/*.py", "board/**/*.py")),
-    (PACKAGE / "toolchain", ("linker/**/*.py", "linker/names.txt", "mpy/*.py")),
-    (
-        PACKAGE / "toolchain" / "firmware",
-        ("features.py", "linked_firmware.py", "module_names.py", "namesakes.py"),
-    ),
+    (PACKAGE / "toolchain", ("firmware/*.py", "linker/**/*.py", "linker/names.txt", "mpy/*.py")),
 )
 
 
@@ -130,11 +126,12 @@ def _load(file: Path) -> Firmware:
         files = {path: archive.read(path) for path in index["files"]}
     with suppress(OSError):
         file.touch()
-    return Firmware(files, tuple(index["loaded"]), Symbols.from_json(index))
+    return Firmware(files, tuple(index["loaded"]), Symbols.from_json(index), index["imports"])
 
 
 def _save(file: Path, made: Firmware) -> None:
-    index = {"files": list(made.files), "loaded": made.loaded, **made.symbols.to_json()}
+    index = {"files": list(made.files), "loaded": made.loaded, "imports": made.imports}
+    index |= made.symbols.to_json()
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
         for path, data in {INDEX: json.dumps(index).encode(), **made.files}.items():

@@ -15,6 +15,10 @@ CORE_LAYOUT = Layout(
     # Each of these modules is also in ON_DEMAND, in raft/loader.py.
     overlays={
         "raft.consensus.conf_change": {f"{_RECONFIGURATION}.propose": ONCE},
+        "raft.consensus.conflicts": {
+            "raft.consensus.forwarding:Forwarding.rescue": ONCE,
+            "raft.storage.log:Log.truncate": ONCE,
+        },
         "raft.consensus.snapshot_in": {
             f"{_SNAPSHOTS}.handle_chunk": KEEP,
             f"{_SNAPSHOTS}.on_installed": RELEASE,  # Restoring the state needs the heap.

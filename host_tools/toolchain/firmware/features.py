@@ -96,6 +96,7 @@ PLUMBING = {
 }  # fmt: skip
 # What the page's server uses beyond the API. It names PAGE, which no app can.
 PAGE = "<page>"
+LENT_CONTROL = "<job_control>"  # Only the page uses that part, so it is loaded on demand.
 FOR_PAGE = {"is_owner", "is_schedule", "peer_rows", "row"}
 COMPUTING = {"dir", "eval", "exec", "execfile"}  # may reach any attribute, as `getattr` may
 
@@ -188,6 +189,8 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     asks = bool(
         asking & usage.awaited or {*LOCKING, "client", *DECLARING} & set(parts) or has_clock
     )
+    if LENT_CONTROL in named:
+        parts.remove("job_control")
     return Features(
         tuple(parts),
         asks,

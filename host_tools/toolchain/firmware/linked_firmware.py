@@ -4,7 +4,7 @@ import ast
 import re
 from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from host_tools import syntax
 from host_tools.config.boards import USUAL_HEAP_BYTES
@@ -38,11 +38,10 @@ TIME_OF_DAY, DAILY, SNTP = (
 )
 SHARING, PACER = "raft.app.schedules.sharing", "raft.app.schedules.pacer"
 RESUME, INTERVAL = "raft.app.schedules.resume", "raft.app.schedules.interval"
-RESUMING = "raft.app.schedules.replay", "raft.app.schedules.recorder"  # A takeover loads both.
 COUNTERS = "raft.state.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
 # Each is loaded and unloaded with the one module that imports it.
-JOINING = "board.radio.channels", "raft.app.schedules.leads", "raft.app.schedules.losses"
+JOINING = "board.radio.channels", "raft.app.schedules.losses"
 AT_START = "board.boot", "raft.storage.recovery"  # loaded only before the heap can be fragmented
 UNLOADED = {
     module
@@ -116,11 +115,15 @@ NUMBERED = "definition_%d"  # what a function is called where only that matters
 
 @dataclass(frozen=True)
 class Firmware:
-    """files: by their paths on a board. loaded: the paths of those that stay in its heap."""
+    """files: by their paths on a board. loaded: the paths of those that stay in its heap.
+
+    imports: for each module that is loaded on demand, the others of those that it may import.
+    """
 
     files: Mapping[str, bytes]
     loaded: tuple[str, ...]
     symbols: Symbols
+    imports: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
 
 class Public:
@@ -225,7 +228,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     sources = dict(linked.sources)
     # The loader's tables stay in the heap, so they list only the modules that this link has. What
     # the app imports is resident.
-    for table in loader.ON_DEMAND, loader.BEFORE_OPEN, loader.BEFORE_RUN:
+    for table in loader.ON_DEMAND, loader.SHARED, loader.BEFORE_OPEN, loader.BEFORE_RUN:
         present = [name for name in table.split() if name in sources.keys() - imports.keys()]
         short = "".join(f".{flat(name).rpartition('.')[2]}" for name in present) + "."
         sources[START] = sources[START].replace(table, short)
@@ -270,7 +273,21 @@ def build(features: Features | None, board: Target) -> Firmware:
     loaded += [WORKER] if "in_thread" in used.attributes else []
     loaded += CLIENT_LAZY if board.is_client else ()
     paths = tuple(path for path in dict.fromkeys(map(file_of, loaded)) if path in files)
-    return Firmware(files, paths, Symbols(functions, linked.texts))
+    listed = linked.sources.keys() & set(loader.ON_DEMAND.split())
+    on_demand = {name for name in listed if file_of(name) not in paths}
+    imports = {name: sorted(on_demand & _imports(linked.sources[name])) for name in on_demand}
+    return Firmware(files, paths, Symbols(functions, linked.texts), dict(sorted(imports.items())))
+
+
+def _imports(source: str) -> set[str]:
+    """The names that may be those of modules which that source imports."""
+    names = set()
+    for node in ast.walk(syntax.parse(source)):
+        if isinstance(node, ast.Import):
+            names |= {alias.name for alias in node.names}
+        elif isinstance(node, ast.ImportFrom):
+            names |= {f"{node.module}", *(f"{node.module}.{alias.name}" for alias in node.names)}
+    return names
 
 
 def _keywords(source: str) -> set[str]:

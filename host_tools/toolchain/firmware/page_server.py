@@ -37,8 +37,8 @@ OF_READINGS = {"readings", "row"}
 OF_CATALOG = OF_READINGS | {"is_schedule", "page_catalog", "peer_rows", "reading", "setting"}
 IMPORTS = {
     "raft": {"Node"},
+    "raft.heap_gate": {"PAGE", "RADIO_BYTES", "Busy", "make_room", "optional", "take_turn"},
     "raft.interpreter": {"sleep_ms", "ticks_diff", "ticks_ms"},
-    "raft.loader": {"keep_status_code", "lacks_heap", "unload_idle"},
     "raft.requests": {"ClusterError", "NotCommitted"},
 }
 
@@ -56,6 +56,7 @@ def added_to(app: App) -> App:
     imports = {name: {*app.firmware.get(name, ()), *IMPORTS.get(name, ())} for name in modules}
     read = ATTRIBUTES | (OF_READINGS if _has_readings(app) else set())
     read |= set() if _is_own(app) else OF_CATALOG
+    read |= set() if "job_control" in own.read | own.opaque else {features.LENT_CONTROL}
     whole = usage.joined([own, Usage(read=read, awaited=set(AWAITED))])
     return replace(app, usage=whole, firmware=imports)
 

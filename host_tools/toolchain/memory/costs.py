@@ -10,16 +10,16 @@ from host_tools.toolchain.mpy.bytecode import Module
 
 FILE = Path(__file__).with_name("costs.toml")
 MEASURED = tomllib.loads(FILE.read_text(encoding="utf-8"))
-CHIP_ALLOWANCE = 3_500  # A chip takes so much more than a virtual board (manual/architecture.md).
+CHIP_ALLOWANCE = 2_000  # A chip takes so much more than a virtual board (manual/architecture.md).
 CODE_MARGIN = 13_000  # [code] omits what parts add to the node: 10 KB in the starter with a page.
 EXPIRY_BYTES: int = expiry.CODE_BYTES + 256  # of the store, for the first key that expires
 
 # The sizes of MicroPython's own objects, with 32 bits
 FUNCTION, MODULE, NAME = 32, 100, 8
 TABLES = {620: 5_000, 1270: 10_000}  # It adds a table at so many names outside its ROM.
-# Code that was unloaded leaves its names behind: at least so many after the start, and so many
-# later. An emulated chip had 141 after an hour as a leader and holder, without a radio's faults.
-START_NAMES, LATER_NAMES = 100, 170
+# Code that was unloaded leaves so many names behind. An emulated node had 141 after an hour as a
+# leader and holder, without a radio's faults.
+CLIENT_NAMES, NODE_NAMES = 100, 170
 
 
 def of_files(firmware: Iterable[bytes], app: Iterable[bytes]) -> tuple[int, dict[str, int], int]:

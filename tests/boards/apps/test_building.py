@@ -16,6 +16,7 @@ from host_tools.raftlib import FIRMWARE, limits
 from host_tools.toolchain import building
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import cache, features, linked_firmware
+from host_tools.toolchain.firmware.module_names import file_of
 from host_tools.toolchain.memory import costs
 from host_tools.toolchain.memory import plan as memory
 from tests.boards import deployed, sizes
@@ -111,7 +112,8 @@ def test_a_schedule_that_could_not_be_resumed_for_lack_of_heap_is_refused(build,
         relay.on()
         await run.sleep(300)
     """
-    assert not build(app % False).memory.resuming
+    assert not build(app % False).memory.work.footprints["run"]
+    assert file_of("raft.app.schedules.replay") not in build(app % False).files
     assert build(app % True).memory.missing
 
     new, stock = check(tmp_path, setting=""), check(tmp_path)
@@ -323,7 +325,7 @@ def test_names_that_could_be_observed_stay(build, observer):
     built = build(failing_steps(170, observer))
 
     assert b"take_the_step_number_100" in built.files["apps/mine.mpy"]
-    assert built.memory.reserve < memory.RESERVE
+    assert built.memory.loan > built.memory.usual_loan
 
 
 def test_names_in_texts_keywords_and_tasks_stay(build):
@@ -355,14 +357,13 @@ def test_the_estimate_is_close_to_what_a_board_measures_and_not_below_it(build, 
         estimated = build(program + MEASURING).memory
         with running.board(tmp_path / "apps") as board:
             measured = re.search(r"used (\d+)", running.until_printed(board, "used"))[1]
-        only_on_chips = costs.CHIP_ALLOWANCE + estimated.modules.get(memory.LATER_NAMES_ROW, 0)
-        return memory.HEAP - estimated.free - only_on_chips, int(measured)
+        return memory.HEAP - estimated.free - costs.CHIP_ALLOWANCE, int(measured)
 
     small = used("")
     similar = [used(steps(count)) for count in (79, 80, 81)]
 
     # The estimate is that of a leader of five, and this node is alone.
-    most = sizes.cluster_bytes() + memory.ERROR
+    most = sizes.cluster_bytes() + 2048
     assert all(0 <= estimated - measured < most for estimated, measured in (small, *similar))
     # In some layouts a stale pointer keeps a KB of garbage, which is no part of the app's size.
     large = min(similar, key=lambda figures: figures[1])

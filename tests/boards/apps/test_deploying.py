@@ -13,7 +13,6 @@ from host_tools.config.boards import BOARD_FILE
 from host_tools.config.free_ports import free_port
 from host_tools.device import detect
 from host_tools.ops.deploy.outcome import Heap
-from host_tools.toolchain.memory import plan as memory
 from tests.boards.apps import running
 from tests.boards.apps.running import NODE, SHOWING
 from tests.boards.board import PSRAM_HEAP
@@ -61,6 +60,9 @@ def test_data_files_follow_the_folder_and_what_the_app_writes_stays(desk):
     assert "pack" not in desk.told("fs", "ls", "apps") and "gone" not in desk.told("fs", "ls")
 
 
+RESERVE = 13_000
+
+
 def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     keep = "kept = [bytearray(500) for _ in range({})]\n".format
     write(desk, keep(0))
@@ -68,7 +70,7 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     free = first["heap_free"]
     assert 0 <= free - desk.planned_free() < PLAN_TOLERANCE and not first["warnings"]
 
-    count = (free - memory.RESERVE) // 500
+    count = (free - RESERVE) // 500
     write(desk, keep(count))
     second = desk.done("deploy")
 
@@ -76,7 +78,7 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     assert second["heap_free"] < free - 500 * count
     assert "the heap is low" in second["warnings"][0]
 
-    write(desk, keep((free + memory.RESERVE) // 500))
+    write(desk, keep((free + RESERVE) // 500))
     assert "Wi-Fi has 0 bytes left" in desk.refusal("deploy")
     assert (
         "more than the board can take from its radio" in Heap(-1, 0).failure

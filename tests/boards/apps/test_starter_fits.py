@@ -34,4 +34,4 @@ def test_the_starters_node_can_grow_by_8_kb_on_a_plain_esp32(tmp_path: Path) -> 
 
     grown = replace(plan, node=plan.node + 8192, min_kb=plan.room_kb)
 
-    assert not grown.is_short and not grown.missing
+    assert not grown.missing and grown.loan <= grown.sure_loan

@@ -6,12 +6,11 @@ import pytest
 
 from host_tools.config import cluster
 from host_tools.config.model import BOTH
-from host_tools.config.target import Target
 from host_tools.ops.deploy import plan
-from host_tools.ops.memory import memory_advice
 from host_tools.toolchain.memory import plan as memory
 from tests.benchmarks import heap
 from tests.boards import deployed
+from tests.boards.board import RELEASED_HEAP
 from tests.boards.fill import NODES, OWN, filled
 
 pytestmark = pytest.mark.slow
@@ -30,9 +29,13 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
     found = filled(app)  # fails if a board has no memory left, or its heap grows a second time
 
     assert found.idle < found.full <= found.most
-    assert memory.HEAP + 6000 < found.all <= memory.HEAP + 100 + memory.MAX_LOAN, (
-        "it borrows from its radio"
-    )
+    assert memory.HEAP + 6000 < found.all <= memory.HEAP + 100 + 13_312, "it borrows from its radio"
+
+
+def test_they_also_do_on_boards_as_up_installs_them() -> None:
+    found = filled("everything", RELEASED_HEAP)
+
+    assert memory.HEAP + memory.GAIN <= found.all <= memory.HEAP + memory.GAIN + 100 + 13_312
 
 
 @pytest.mark.parametrize("app, room_kb", [("lock", 4), ("everything", 6)])
@@ -54,9 +57,7 @@ def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
     more = config("")["room_kb"] + 1
     assert config(f"room_kb = {more}")["room_kb"] == more
     assert not plan.too_large(config(f"room_kb = {more}"), described)
-    largest = config("room_kb = 24")
-    planned, board = plan.built(largest, described).memory, Target.parse(largest["board"])
-    assert "lower `room_kb`" in memory_advice.warning(planned, board, planned)
+    assert "lower `room_kb`" in plan.too_large(config("room_kb = 24"), described)
 
 
 def test_a_capacity_that_the_heap_has_no_room_for_is_refused(tmp_path):

@@ -210,7 +210,7 @@ def test_a_heap_of_128000_bytes_holds_the_larger_store(tmp_path, monkeypatch):
         used, limit = statuses[board.id]["state"]
         assert statuses[board.id]["room"] == 15 * KB and 30 * KB < used <= limit
         assert statuses[board.id]["restarts"] == 0
-        assert board.memory.heap - board.memory.most > memory.SAFE_RESERVE
+        assert board.memory.heap - board.memory.most > 10_240
 
 
 def test_a_deployment_over_the_network_notices_psram(tmp_path):

@@ -19,7 +19,8 @@ pytestmark = pytest.mark.slow
 SECONDS = 5
 
 
-def test_boards_live_through_a_power_cut_and_a_burst_of_clients(tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_released", [False, True])
+def test_boards_live_through_a_power_cut_and_a_burst_of_clients(tmp_path, is_released):
     figures = tmp_path / "figures.json"
     options = [
         "--minutes",
@@ -32,6 +33,7 @@ def test_boards_live_through_a_power_cut_and_a_burst_of_clients(tmp_path: Path) 
         "20",
         "--json",
         str(figures),
+        *["--released"] * is_released,
     ]
 
     done = subprocess.run(
@@ -47,7 +49,7 @@ def test_boards_live_through_a_power_cut_and_a_burst_of_clients(tmp_path: Path) 
         0
         < told["boards.hour.most_bytes"]
         < told["boards.hour.heap_bytes"]
-        <= memory.HEAP + 100 + memory.MAX_LOAN
+        <= memory.HEAP + 100 + 13_312 + memory.GAIN * is_released
     )
 
 
@@ -84,19 +86,19 @@ def test_a_board_that_has_failed_and_had_too_little_memory_is_told(tmp_path: Pat
     event = "[raft] n1 %07d %s\n"
     board.log.write_text(event % (1000, "leader last=1 term=1") + event % (2000, "stat heap=9"))
     memory = Path(f"{board.flash}.memory")
-    memory.write_text("111999 36875 95000 96000")
+    memory.write_text("111999 36875 95000 96000 0 36875 0")
     watched.look()
     assert watched.elections == 1 and not watched.problems
 
     with board.log.open("a") as log:
         log.write(event % (3000, "reset error=StoreError:_~0|room~"))
-    memory.write_text("148016 0 96000 110700")
+    memory.write_text("148016 0 96000 110700 0 0 36017")
     watched.look()
-    memory.write_text("111999 36875 95000 96000")  # of its next life
+    memory.write_text("111999 36875 95000 96000 0 36875 0")  # of its next life
     watched.look()
 
     assert watched.problems == [
         "node 1: reset error=StoreError:_no_room_is_left",
-        "node 1: its heap has grown to 148016 bytes",
+        "node 1: its heap has grown by 36017 bytes, to 148016",
         "node 1: its radio is deaf, with 0 bytes left",
     ]

@@ -2,7 +2,6 @@
 
 import json
 import runpy
-import shutil
 from dataclasses import replace
 from unittest.mock import patch
 
@@ -10,7 +9,6 @@ import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
-from host_tools.client import Client
 from host_tools.config import cluster
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops.deploy import plan
@@ -20,7 +18,7 @@ from host_tools.ops.memory import capacity
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import building
 from host_tools.toolchain.memory import costs
-from host_tools.toolchain.memory.plan import ERROR, HEAP
+from host_tools.toolchain.memory.plan import HEAP
 from tests.boards import deployed, sizes
 from tests.boards.apps import running
 from tests.boards.greenhouse import Greenhouse
@@ -28,6 +26,7 @@ from tests.support.project import starter_edits
 
 pytestmark = pytest.mark.slow
 
+ERROR = 2048  # by which a board may take more than its plan says
 HOARDING = """
 import asyncio, gc
 kept = None
@@ -51,6 +50,7 @@ def test_the_costs_are_up_to_date():
     for table, figures in measured.items():
         for name, figure in figures.items():
             tolerance = 3 if name == "overhead_percent" else sizes.TOLERANCE
+            tolerance *= 2 if table == "work" else 1  # A peak varies with stale pointers.
             stored = pytest.approx(costs.MEASURED[table][name], abs=tolerance)
             assert figure == stored, f"{table}.{name} has changed: run `make sizes`"
 
@@ -98,49 +98,6 @@ def house(tmp_path):
     yield made
     made.end()
     building.forget()
-
-
-@pytest.mark.parametrize("has_record", [True, False])
-def test_a_node_keeps_its_capacity_until_its_app_changes(house, tmp_path, monkeypatch, has_record):
-    before = building.build("mine", running.BOARD, tmp_path).memory
-    worse = before.free + before.max_loan - 8192 - 5000  # which leaves a reserve of 5,000 bytes
-    monkeypatch.setattr(costs, "CHIP_ALLOWANCE", costs.CHIP_ALLOWANCE + worse)
-    building.forget()
-    if not has_record:  # as after a deployment from another folder
-        shutil.rmtree(tmp_path / "symbols")
-
-    assert [job.problem for job in house.deploy()] == [""]
-
-    assert house.status()["room"] == 8192
-    warned = []
-    house.do(lambda: warned.extend(apps.warnings(house.described, False)))
-    assert "keeps its capacity of 8 KB" in str(warned)
-    assert deployed.config(replace(house.described, room_kb=3), 1)["room_kb"] == 3
-    grown = deployed.cluster(tmp_path, 2, house.described.app)
-    assert deployed.config(grown, 2)["room_kb"] == 8, "a board of the same kind can replace it"
-    write(tmp_path, "changed = True\n")
-    assert deployed.config(house.described, 1)["room_kb"] == 2
-
-
-def test_a_busy_node_keeps_its_capacity_without_a_record(house, tmp_path, monkeypatch):
-    def fill():
-        with Client(house.described.path) as client:
-            for number in range(60):
-                client.put(f"k{number}", "v" * 40)
-
-    house.do(fill)
-    write_hoarding(tmp_path, 6000)
-    assert [job.problem for job in house.deploy(force=True)] == [""]
-    assert not house.statuses()
-    before = building.build("mine", running.BOARD, tmp_path).memory
-    worse = before.free + before.max_loan - 8192 - 5000
-    monkeypatch.setattr(costs, "CHIP_ALLOWANCE", costs.CHIP_ALLOWANCE + worse)
-    building.forget()
-    shutil.rmtree(tmp_path / "symbols")
-
-    (job,) = house.deploy()
-
-    assert (job.problem, job.room_kb) == ("", 8)
 
 
 def with_a_reading(folder, jobs):

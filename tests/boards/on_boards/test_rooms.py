@@ -12,7 +12,6 @@ from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.ops.deploy.route import Options
 from host_tools.toolchain import building
-from raft.limits import SNAPSHOT_BYTES
 from raft.state.kv import SLACK_BYTES
 from tests.boards import callers, deployed
 from tests.boards.apps import running
@@ -27,7 +26,8 @@ pytestmark = pytest.mark.slow
 KB = 1024
 ROOM = 2 * KB  # that the large app leaves; with more, a board may just hold a full store
 # The large app's plan counts on a loan of 13 KB. These boards lend only what its start needs.
-LOAN = 4 * KB
+LOAN = 2 * KB
+SNAPSHOT_BYTES = 6500  # that it takes to receive one
 HEAP = f"{int(SCARCE_HEAP.removesuffix('k')) + LOAN // KB}k"
 
 
@@ -88,7 +88,7 @@ def test_an_app_that_leaves_too_little_is_refused_and_if_forced_nothing_is_lost(
     polled = len(house.boards[0].log.read_text())  # Polls keep the evictable status code loaded.
     house.world.timeline.run_until(house.world.timeline.now + 20_000)
     waiting = re.findall(r"stat applied=0 .* heap=(\d+)", house.boards[0].log.read_text()[polled:])
-    assert median(map(int, waiting)) > SNAPSHOT_BYTES + ROOM + SLACK_BYTES
+    assert median(map(int, waiting)) > SNAPSHOT_BYTES + ROOM + SLACK_BYTES + LOAN
 
     # and a board that leads brings it back as soon as the keys fit
     def keep_ten() -> None:

@@ -14,7 +14,6 @@ from host_tools.config import bridge_settings
 from host_tools.config.cluster import Member
 from host_tools.ops import ota, remote_logs
 from host_tools.ops.diagnosis import survey
-from host_tools.raftlib import limits
 from host_tools.toolchain import building
 from tests.boards import callers
 from tests.boards.bridge_hour import Broker
@@ -125,7 +124,7 @@ async def bridge(garden):
 
 def stalls(garden, works):
     """The longest turn and the longest gap between heartbeats, of the works that exceed a bound."""
-    assert garden.statuses()[garden.leader.id]["heap_free"] < limits.KEEP_STATUS_BYTES
+    assert garden.statuses()[garden.leader.id]["heap_free"] < 14_000  # It keeps no status code.
     found, heartbeat_ms = {}, garden.described.heartbeat_ms
 
     def repeat(work):

@@ -14,7 +14,6 @@ from host_tools.ops.deploy import runs
 from host_tools.ops.deploy.job import NotTried
 from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.network.transfer import Transfer
-from host_tools.ops.memory import board_plan
 from host_tools.ops.ota import UpdateError, Updater
 from host_tools.raftlib import board_requests
 from tests.boards import callers, fixed_paths
@@ -99,15 +98,14 @@ def test_the_code_for_an_update_leaves_a_margin_on_a_leader_with_the_job(
     assert min(loads)[0] >= 4000, sorted(loads)[:10]
 
 
-def test_the_capacity_of_0_5_0_gives_way_to_the_job_and_to_updates(request, monkeypatch):
+def test_a_full_store_leaves_room_for_the_job_and_for_updates(request, monkeypatch):
     monkeypatch.setitem(fixed_paths.ENVIRONMENT, "BOARD_SHOWS_LOADS", "1")  # Each load counts.
-    monkeypatch.setattr(board_plan, "load", lambda *_: board_plan.Kept(5))
     house = request.getfixturevalue("house")
     house.do(lambda: fill_up(house.described.path))
 
     for number in range(2):
         house.change(session_s=1000 + number)
-        assert [(job.problem, job.room_kb) for job in house.deploy()] == [("", 3)] * 3
+        assert [job.problem for job in house.deploy()] == [""] * 3
 
     assert [" crash " in board.log.read_text() for board in house.boards] == [False] * 3
     assert [(job.cut, job.missed) for job in jobs_of(house)] == [(0, 0)]

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from raft.limits import RADIO_BYTES
 from tests.support.portable.board_folder import stand_in
 
 stand_in("esp32")
@@ -18,7 +19,7 @@ REGIONS = [(40000, 9000, 8000, 700), (6000, 500, 500, 400)]
 def part(monkeypatch):
     monkeypatch.setattr(health, "esp32", SimpleNamespace(idf_heap_info=lambda _: REGIONS))
     node = SimpleNamespace(
-        endpoint=SimpleNamespace(received=0), dropped=0, others=lambda: [2, 3, 4, 5],
+        endpoint=SimpleNamespace(received=0, sent=0), dropped=0, others=lambda: [2, 3, 4, 5],
         greeter=SimpleNamespace(refused=0),
         said=[], events=lambda what, **facts: node.said.append((what, facts)),
         errors=[], failed=lambda name, error: node.errors.append(error),
@@ -36,33 +37,40 @@ def test_a_board_that_hears_nobody_says_so_once(part):
     for _ in range(2):  # the sixth check in a row would start to heal
         node.endpoint.received += 1
         node.dropped += 1  # what isn't of the cluster doesn't count
-        part.step()
+        part.check()
     part.wifi.is_up = False
-    part.step()
+    part.check()
     assert node.said == [ALONE]
 
     node.endpoint.received += 1
     part.wifi.is_up = True
-    part.step()
-    part.step()
+    part.check()
+    part.check()
     assert node.said == [ALONE, ALONE] and not node.errors
 
 
+@pytest.mark.parametrize("hears, sends", [(0, 1), (1, 0), (1, 1)])
 @pytest.mark.parametrize("grown_by", [0, 20000])
-def test_a_deaf_node_ends_only_if_pythons_heap_has_the_radios_memory(part, monkeypatch, grown_by):
+@pytest.mark.parametrize("free", [RADIO_BYTES - 1, RADIO_BYTES])
+def test_a_node_restarts_within_five_seconds_if_a_lack_of_memory_silences_its_radio(
+    part, monkeypatch, free, grown_by, hears, sends
+):
+    monkeypatch.setattr(health.esp32, "idf_heap_info", lambda _: [(40000, free, 8000, 700)])
     monkeypatch.setattr(health, "WAKES_LATE", True)
     monkeypatch.setattr(health, "SMALL_HEAP", True)
     monkeypatch.setattr(health, "free_heap", lambda: 15000)
     monkeypatch.setattr(health, "gc", SimpleNamespace(mem_free=lambda: 15000 + 8000 + grown_by))
-    part.node.endpoint.received += 1
-    part.step()
-    assert not part.node.errors, "whatever it has, it still hears its peers"
+    errors = []
+    for _ in range(5):
+        part.node.endpoint.received += hears
+        part.node.endpoint.sent += sends
+        part.step()
+        errors.append(len(part.node.errors))
 
-    part.step()
-
-    assert [type(error) for error in part.node.errors] == [MemoryError] * bool(grown_by)
+    assert errors[1] == 0
+    assert bool(errors[-1]) == (free < RADIO_BYTES and not (hears and sends))
     assert part.tasks.lives.facts.get("idf_taken", 0) == grown_by
-    assert all("9500 bytes" in str(error) for error in part.node.errors)
+    assert all(type(e) is MemoryError and f"{free} bytes" in str(e) for e in part.node.errors)
 
 
 def test_the_status_forgets_a_growth_of_the_heap_when_the_memory_is_back(part, monkeypatch):

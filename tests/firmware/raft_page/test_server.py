@@ -21,12 +21,16 @@ from host_tools.config.free_ports import free_port
 from host_tools.ops import page
 from host_tools.toolchain.firmware import page_server
 from raft.requests import NotCommitted, Unknown
-from raft_page import access, connection
-from raft_page.access import Access
-from raft_page.connection import Connection, Refusal
 from tests.boards import deployed
 from tests.support.clients.raw_http import connected, exchange, reply_on, request, rows, signed
+from tests.support.portable.board_folder import stand_in
 from tests.support.waiting import until
+
+stand_in("esp32")
+
+from raft_page import access, connection  # noqa: E402
+from raft_page.access import Access  # noqa: E402
+from raft_page.connection import Connection, Refusal  # noqa: E402
 
 PASSWORD = "rain or shine"
 SET = f"{PASSWORD}\nset\nseconds\n7"
@@ -37,7 +41,7 @@ def config_for(folder, port):
     described = deployed.cluster(folder, 2, {"name": "lock"})
     nodes = described.nodes | {2: replace(described.nodes[2], host="Shed.example")}
     described = replace(described, nodes=nodes, settings=BoardSettings(page=port))
-    return page.config(described, nodes[1], replace(deployed.SECRETS, page=PASSWORD), "apps.lock")
+    return page.config(described, nodes[1], replace(deployed.SECRETS, page=PASSWORD))
 
 
 class App:

@@ -5,14 +5,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from raft import loader, requests
+from raft import heap_gate, requests
 from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER
-from raft.limits import BESIDE_STATUS_BYTES, MAX_WAITING, RESUME_STATUS_BYTES
+from raft.limits import MARGIN_BYTES, MAX_WAITING
 from raft.node import node as driver
 from raft.node.report import page_reply, status
 from raft.node.server import service
 from raft.state import listing
-from raft.wire.messages import ADMIN, APPEND, COMMAND, LOCAL, MEMBERS, OK, READ, STATUS
+from raft.wire.messages import ADMIN, APPEND, BUSY, COMMAND, LOCAL, MEMBERS, OK, READ, STATUS
 from tests.firmware.consensus.nodes import letter
 from tests.support.portable.target import TERM, Target
 
@@ -154,23 +154,20 @@ def test_the_last_step_lets_a_heartbeat_go_first(clock, monkeypatch, due_ms, wai
     assert finish(target) == [1]
 
 
-@pytest.mark.parametrize("lacking", [0, 1])
-@pytest.mark.parametrize("loads_code", [False, True])
+@pytest.mark.parametrize("lacking, reply", [(0, OK), (1, BUSY)])
 @pytest.mark.parametrize("part_ms", [0, HALF_A_HEARTBEAT_MS], ids=["last pause", "first pause"])
-def test_a_paused_status_gives_its_heap_away(clock, monkeypatch, part_ms, loads_code, lacking):
+def test_a_paused_status_gives_its_heap_away(clock, monkeypatch, part_ms, lacking, reply):
     monkeypatch.setattr(page_reply, "WAKES_LATE", True)
+    monkeypatch.setattr(heap_gate, "SMALL_HEAP", True)
+    monkeypatch.setattr(heap_gate, "free_heap", lambda: MARGIN_BYTES)
     target, clock.part_ms = target_at(clock, FOLLOWER), part_ms
     send(target, STATUS, 1)
     target.node._hear_clients()
-    free = (BESIDE_STATUS_BYTES if loads_code else RESUME_STATUS_BYTES) - lacking
-    with monkeypatch.context() as short:
-        short.setattr(loader, "SMALL_HEAP", True)
-        short.setattr(loader, "forget", lambda package, module: None)
-        short.setattr(loader, "free_heap", lambda: free)
-        if loads_code:
-            loader.before_load()
-        served = finish(target)
 
-    assert served == [1][lacking:] and not loader.on_short_heap
-    send(target, STATUS, 1)
-    assert finish(target) == [1]
+    heap_gate.make_room(lacking)
+
+    while target.node.service.unfinished:
+        target.node._hear_clients()
+    assert [one[2] for one in target.replies()] == [reply]
+    send(target, STATUS, 2)
+    assert finish(target)[-1] == 2

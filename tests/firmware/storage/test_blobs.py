@@ -26,7 +26,6 @@ LENGTHS = 0, 1, SHORT_VALUE, SHORT_VALUE + 1, 100, 490, 512, 700, kv.MAX_VALUE
 def small_heap(monkeypatch):
     for module in (raft.node.node, housekeeping, wiring, raft.storage.log):
         monkeypatch.setattr(module, "SMALL_HEAP", True)
-    monkeypatch.setattr("raft.node.server.memory.free_heap", lambda: 20_000)
 
 
 class Board:

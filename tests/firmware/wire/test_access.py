@@ -96,9 +96,9 @@ def test_a_gate_that_forgets_all_after_each_datagram_lets_a_request_in_once():
     at = gate()
     frame = asked(met(at))
 
-    at.forget_all()
+    at.evict_channels()
     assert is_let_in(at, frame)
-    at.forget_all()
+    at.evict_channels()
     assert not is_let_in(at, frame)
 
 

@@ -63,9 +63,6 @@ class Board:
     def events(self, what, **facts) -> None:  # type: ignore[no-untyped-def]
         self.told.append((what, facts["peer"], facts["ip"]))
 
-    def should_defer(self):
-        return False
-
     def claim_for(self, peer):
         return b""
 

@@ -17,6 +17,7 @@ from host_tools.ops.diagnosis import jobs, majority, survey, verdict
 from host_tools.ops.membership import members, quorum
 from host_tools.ops.memory import capacity
 from host_tools.raftlib import ROLES, messages
+from host_tools.simulation.boot import FREE_BYTES
 from host_tools.testing import Project
 from tests.host_tools.cli.running import LONG, run
 from tests.support.clients.fake import Reply, fake_cluster, members_answer
@@ -32,9 +33,8 @@ async def water(run):
 def starve(project, nodes):
     for node in nodes:
         boot = project._simulation.boards[node].boot
-        service = boot.importer.modules["raft.node.server.service"]
-        for name in "make_room", "has_room_for_status", "drop_history_for":
-            setattr(service, name, lambda *_: False)
+        gate = boot.importer.modules["raft.heap_gate"]
+        gate.footprints[gate.STATUS] = gate.footprints[gate.WATCH] = FREE_BYTES
 
 
 @pytest.fixture

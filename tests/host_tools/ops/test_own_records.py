@@ -179,21 +179,21 @@ def test_status_says_whose_keys_fill_the_store(tmp_path):
         ({"schedule": 1, "reading": 9}, {"apps/a.py": 900}, "each of its 9 readings"),
     ],
 )
-def test_a_warning_names_the_largest_cost_first(counts, modules, first):
+def test_a_refusal_names_the_largest_cost_first(counts, modules, first):
     plan = Plan(HEAP + 3000 - sum(modules.values()), modules, counts)
 
-    warning = memory_advice.warning(plan, Target(has_small_heap=True), plan)
+    refusal = memory_advice.refusal(plan, Target(has_small_heap=True))
 
-    assert first in warning.split(";")[0]
+    assert first in refusal.rpartition("): ")[2].split(";")[0]
 
 
 def test_a_low_heap_is_reported_unless_a_trial_has_taken_it():
-    assert "the heap is low: 8,200 bytes" in Heap(8200, 2000).warning
-    assert not Heap(8200, 2000, during_trial=True).warning
+    assert "the heap is low: 8,200 bytes" in Heap(8200, 2000).warning(7000)
+    assert not Heap(8200, 2000, during_trial=True).warning(7000)
 
 
 def test_the_capacity_that_deploy_has_granted_gets_no_warning():
     # as measured on an emulated ESP32 whose plan leaves 8,258 bytes beside a full store
-    assert not Heap(8258 + 1949, 1949).warning
-    assert not Heap(8432, 1949, at_trial_end=True).warning
-    assert Heap(8432, 4096, at_trial_end=True).warning
+    assert not Heap(8258 + 1949, 1949).warning(7000)
+    assert not Heap(8432, 1949, at_trial_end=True).warning(7000)
+    assert Heap(8432, 4096, at_trial_end=True).warning(7000)

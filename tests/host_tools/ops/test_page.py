@@ -77,7 +77,7 @@ def test_the_server_gets_neither_the_password_nor_the_key(tmp_path):
     described = project(tmp_path)
     secrets = plan.secrets_of(described)
 
-    text = json.dumps(page.config(described, described.nodes[1], secrets, "apps.lock"))
+    text = json.dumps(page.config(described, described.nodes[1], secrets))
 
     assert secrets.page == "rain or shine" and secrets.page not in text + repr(secrets)
     assert secrets.keys[0][:16] not in text

@@ -106,4 +106,4 @@ def test_a_growing_app_keeps_the_capacity_of_its_own_link(
         assert (shared.room_kb, shared.missing) == (own.room_kb, own.missing)
         assert shared.node - own.node <= 512
 
-    assert not plans[0].is_short and plans[-1].missing
+    assert not plans[0].missing and plans[-1].missing

@@ -7,12 +7,7 @@ from tests.product.harness.model import BY_LEADER
 from tests.product.harness.replicas import runner_of
 
 # Amounts of free heap, which isn't simulated: tests/boards/on_boards/ measures those.
-OF_THE_HEAP = (
-    "SHORT_BYTES", "SNAPSHOT_BYTES", "CLIENT_CODE_BYTES", "REVIEW_BYTES",
-    "STATUS_BYTES", "MIN_STATUS_BYTES", "RADIO_STATUS_BYTES", "KEEP_STATUS_BYTES",
-    "HEAL_BYTES", "SPARE_BYTES", "CHANNEL_BYTES", "MIN_CHANNELS", "RADIO_BYTES",
-    "RESUME_STATUS_BYTES", "BESIDE_STATUS_BYTES", "VERDICT_BYTES", "EARLY_SNAPSHOT_BYTES",
-)  # fmt: skip
+OF_THE_HEAP = "MARGIN_BYTES", "RADIO_BYTES"
 OF_THE_STORE = "STATE_KB", "SMALL_STATE_KB"  # defaults of the capacity, which replicas.py checks
 ENTRY_BYTES = 64  # in RAM, beside its data
 

@@ -1,10 +1,13 @@
 """Faults that strike at random, while a run is stormy."""
 
+from host_tools.simulation.boot import FREE_BYTES
+from raft.limits import MARGIN_BYTES
 from tests.product.harness.observers import RELAY
 from tests.product.harness.replicas import runner_of
 from tests.product.harness.runs import VALVE
 
 STOP_MS = 2800
+SHORT_HEAP_MS = 1500
 PAUSE_MS = (100, 4000)  # for which a fault lasts
 
 
@@ -130,7 +133,10 @@ class Faults:
         self._end_after(self._begin("poor links", [board]), network.max_bytes.clear)
 
     def snapshot(self):
-        """As the order COMPACT does."""
+        """As the order COMPACT does. On a small heap, the gate then evicts and refuses a while."""
         board = self._any()
         if board.node and not board.member.is_client:
             board.node.compaction.wanted = board.node.applied
+            board.boot.heap_free = MARGIN_BYTES - 1
+            ends_at = self._timeline.now + SHORT_HEAP_MS
+            self._timeline.at(ends_at, setattr, board.boot, "heap_free", FREE_BYTES)

@@ -151,7 +151,7 @@ MUTANTS = {
         needs="damage",
     ),
     "snapshot-keeps-old-position": Mutant(
-        "damaged", (("raft.storage.write_out", "None if self._blob else blob", "None"),)
+        "damaged", (("raft.storage.write_out", "None if writer.blob else blob", "None"),)
     ),
     "cas-never-matches-long": Mutant(
         "", (("raft.state.kv", "return self.blobs.see(record)", "return record"),), needs="cas"

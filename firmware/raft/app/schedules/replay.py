@@ -7,11 +7,15 @@ leaves. If the booking reaches past the step, later steps are shortened by the r
 leads.py says in which order the outputs go on again, and losses.py whether the run can be done.
 """
 
-from raft.app.schedules.leads import Leads
 from raft.app.schedules.ledger import ALL_DONE_S, NO_PLACE, PLACE_PREFIX
 from raft.app.schedules.losses import SHORT, Losses, count_takeover
 from raft.app.schedules.run import REPLAYING, RUNNING
+from raft.loader import keep
 from raft.state.padded import fields_in
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
 
 OUTSIDE = "a resumed run waits outside run.sleep()"
 OVERLAP = "its sleeps overlap"
@@ -19,6 +23,7 @@ OVERLAP = "its sleeps overlap"
 
 async def replay_of(run) -> "Replay":
     """Cuts the run if the store can't tell its place."""
+    keep(__name__)  # Otherwise each resumed run would have its own copy of this code.
     place: "list | tuple | None" = fields_in(
         await run.job.stored(PLACE_PREFIX + run.job.key, False), NO_PLACE
     )
@@ -28,6 +33,15 @@ async def replay_of(run) -> "Replay":
         run.cut(OVERLAP if run.done_s >= ALL_DONE_S else "its place wasn't recorded")
     await count_takeover(run, place[4] - place[5])
     return Replay(run, place)
+
+
+class NoLeads:
+    """Stands in for leads.Leads while no step can be a lead time, which saves that code's heap."""
+
+    def first(self, *args: object) -> tuple:
+        return ()
+
+    begin_step = owe = pay = obstacle = primings = first
 
 
 class Replay:
@@ -44,11 +58,17 @@ class Replay:
         self._run = run
         _, _, self._step, self._trail, end_ms, self._length_ms = place
         self._skip_ms = run.slept_ms - end_ms  # beyond the recorded step; if negative, its rest
-        self._leads, self._losses = Leads(), Losses(run)
+        self._leads: "Any" = NoLeads()
+        self._losses = Losses(run)
 
     def start_step(self, length_ms: int, repeat) -> tuple:
         """Returns the step's length, and what is left of it."""
         run, self._stuck_polls, self._is_marked = self._run, 0, bool(repeat)
+        # A lead time is marked, or has another output after it.
+        if type(self._leads) is NoLeads and (repeat or len(self._outputs(-1)) > 1):
+            from raft.app.schedules.leads import Leads
+
+            self._leads = Leads()
         leads, losses, self._mask = self._leads, self._losses, run.mask()
         if self._deferred & ~self._mask:  # They were to be on between two steps.
             run.fall_short(SHORT)
@@ -184,6 +204,8 @@ class Replay:
 
     def check_progress(self) -> None:
         """Call each second. The function may wait for what only its outputs can bring about."""
+        keep(__name__)
+        keep("raft.app.schedules.leads")
         run = self._run
         waiting = [one for one in run.job.owned() if run.lacking and not one.is_active]
         if not run.sleepers and (waiting or any(map(self.holds_back, run.job.owned()))):

@@ -40,7 +40,7 @@ class ResumableRun(Run):
 
     async def perform(self, function) -> None:
         await super().perform(function)
-        self.replay = None  # Its code makes room for the code that records the end.
+        self.replay = None  # Nothing keeps its code now.
         if isinstance(self.error, GiveWay):
             from raft.app.schedules.transitions import leave_run
 

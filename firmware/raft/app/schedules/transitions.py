@@ -14,7 +14,7 @@ from raft.app.schedules.ledger import (
     PLACE_SIZE,
     TALLY_SIZE,
 )
-from raft.loader import keep, unload_idle
+from raft.loader import keep
 from raft.requests import ClusterError
 from raft.state.padded import padded
 
@@ -47,7 +47,6 @@ async def note_past(schedule: "Schedule", record: "Record") -> None:
 async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record") -> bool:
     """Store the record that starts or resumes a run. Returns False if another write came first."""
     keep(__name__)  # Otherwise `announce` would load a second copy after the write.
-    unload_idle()  # The code for the decision makes room for that of the run.
     view, timing = schedule.view, schedule.timing
     run = schedule.run_type(schedule, record, (schedule.shared or schedule.job).taking)
     if run.done_s:
@@ -106,11 +105,10 @@ def announce(schedule: "Schedule", old: "Record", record: "Record") -> None:
 
 async def report(schedule: "Schedule", record: "Record") -> None:
     """Bring the history up to that record. A new schedule thereby gets all of its keys."""
+    keep(__name__)  # Other schedules share this code while the write is under way.
     run, schedule.reported = schedule.view.run, record.outcome()
     try:
-        unload_idle()
         command = await _prepare(schedule, run if run and run.number == record.number else None)
-        unload_idle()  # The write needs the heap that the recorder has taken.
         if command:
             await schedule.job.node.lock_session().command(command)
         if record.result == "new" and schedule.run_type.IS_RESUMABLE:
@@ -119,6 +117,7 @@ async def report(schedule: "Schedule", record: "Record") -> None:
                 await schedule.job.swap(prefix + schedule.job.key, None, padded(blank, size))
     except (ClusterError, MemoryError):
         pass  # The schedule goes on, and the next report makes up for it.
+    keep(__name__, False)
 
 
 def _prepare(schedule: "Schedule", run: "Run | None") -> "Awaitable[Buffer | None]":

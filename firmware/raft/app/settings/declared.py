@@ -6,7 +6,6 @@ too full for them, writers may check nothing: `raftctl status` says so, and the 
 every 5 s.
 """
 
-from raft.app.settings.entry import entered, stored
 from raft.app.settings.rules import PREFIX
 from raft.app.settings.setting import Setting
 from raft.interpreter import IS_CLIENT, sleep_ms
@@ -43,6 +42,8 @@ class Declared:
         """What to write for that value: bytes if it is bytes. Raises ValueError."""
         for setting in self.all if key.startswith(PREFIX) else ():
             if setting.store_key() == key:
+                from raft.app.settings.entry import entered, stored
+
                 is_raw = isinstance(value, (bytes, bytearray, memoryview))
                 value = entered(setting.row, value)
                 return stored(value) if is_raw else value

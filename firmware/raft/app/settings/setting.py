@@ -2,7 +2,6 @@
 
 from raft import requests
 from raft.app.data.shared import decoded, shown_value
-from raft.app.settings.entry import entered, stored
 from raft.app.settings.rules import DEFAULT, NAME, PREFIX, described, fitting
 from raft.interpreter import IS_CLIENT
 
@@ -59,8 +58,13 @@ class Setting:
 
     async def set(self, value, wait: bool = False) -> None:
         """Store a value, or typed text. Raises ValueError if it isn't allowed."""
-        command = requests.put(self.store_key(), stored(entered(self.row, value)))
-        await self._node.client().command(command, wait)
+        await self._node.client().command(self._put_command(value), wait)
+
+    def _put_command(self, value) -> bytes:
+        """An import in `set` would keep that code in the heap until the write is committed."""
+        from raft.app.settings.entry import entered, stored
+
+        return requests.put(self.store_key(), stored(entered(self.row, value)))
 
     def store_key(self) -> bytes:
         return PREFIX + self.row[NAME].encode()

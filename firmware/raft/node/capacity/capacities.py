@@ -1,7 +1,5 @@
 """The resident part of this package: its state, and the events that call for a review."""
 
-from raft.interpreter import SMALL_HEAP
-from raft.limits import REVIEW_BYTES
 from raft.node.capacity.causes import APPLIED, CHANGED, EMPTIED, TICK
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -11,7 +9,6 @@ if TYPE_CHECKING:
 
 NO_EPOCH = b"\0\0\0\0"  # A node with another machine in the store's place has no table.
 PUBLISH_TICKS = 3  # A new leader serves its clients before it loads the code to log the table.
-DEFER_TICKS = 10  # A review waits so long if the heap has no room for it.
 
 
 class Capacities:
@@ -70,14 +67,6 @@ class Capacities:
     def _review(self, cause: int, data: bytes = b"") -> None:
         """Load review.py and run it. data: of the entry, if the cause is APPLIED."""
         node = self._node
-        is_loaded = node.core.leading and (
-            self.relief or node.core.overfull_sectors and self.overfull_ticks
-        )
-        if SMALL_HEAP and not is_loaded and not node.make_room(REVIEW_BYTES) and cause == TICK:
-            # A snapshot and the clients' writes will free their memory.
-            if node.compaction.writer or node.service.writes or node.should_defer():
-                self.review_in = DEFER_TICKS
-                return
         try:
             from raft.node.capacity.review import review
         except MemoryError:

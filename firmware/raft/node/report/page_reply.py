@@ -5,8 +5,6 @@ why it has a module of its own: the code that has made the parts (status.py) is 
 """
 
 from raft.interpreter import SMALL_HEAP, WAKES_LATE, ticks_diff
-from raft.limits import BESIDE_STATUS_BYTES, RESUME_STATUS_BYTES
-from raft.loader import lacks_heap, on_short_heap
 from raft.wire.messages import MAX_REPLY, REPLY_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -18,21 +16,8 @@ if TYPE_CHECKING:
 LATE_MS = 10  # by which a tick may be late
 
 
-def last_steps(
-    node: "ReportedNode", parts: list, cursor: bytes
-) -> "Generator[None, None, tuple | None]":
-    """Wait for a new turn, and give way meanwhile as status.py does.
-
-    Returns the arguments for `pages.packed`; None if the client has to send its request again.
-    """
-
-    def give_way() -> None:
-        if lacks_heap(BESIDE_STATUS_BYTES):
-            parts.clear()  # A stale pointer on the stack may still lead to this list.
-            on_short_heap.clear()
-            node.service.unfinished.clear()
-
-    on_short_heap.append(give_way)
+def last_steps(node: "ReportedNode", parts: list, cursor: bytes) -> "Generator[None, None, tuple]":
+    """Wait for a new turn. Returns the arguments for `pages.packed`."""
     began, half_ms = node.now, node.core.heartbeat_ms // 2
     if SMALL_HEAP or WAKES_LATE:
         yield
@@ -41,8 +26,7 @@ def last_steps(
         if ticks_diff(node.now, began) >= half_ms + LATE_MS:
             break
         yield
-    on_short_heap.clear()
-    return None if lacks_heap(RESUME_STATUS_BYTES) else _begin_page(node, parts, cursor)
+    return _begin_page(node, parts, cursor)
 
 
 def _begin_page(node: "ReportedNode", parts: list, cursor: bytes) -> tuple:

@@ -4,15 +4,20 @@ An import takes a board a good part of a heartbeat. So a status is made in steps
 loads one module, and other work may run between two. Fields that are only meaningful together are
 therefore read in the same step.
 
-Between two turns a status holds its code and its parts. If other work needs that heap, the status
-is given up, and its client sends the request again. A node whose heap has no room for other work at
-all computes the rest without a pause.
+Between two turns a status holds its code and its parts, until the heap's gate evicts it.
 """
 
-from raft import interpreter
-from raft.interpreter import MAY_ADD_MACHINE, sleep_ms, ticks_diff
-from raft.limits import BESIDE_STATUS_BYTES, KEEP_STATUS_BYTES, RESUME_STATUS_BYTES
-from raft.loader import keep_status_code, lacks_heap, on_short_heap, unload_idle
+from raft.heap_gate import STATUS as ACTIVITY
+from raft.heap_gate import footprints
+from raft.interpreter import (
+    MAY_ADD_MACHINE,
+    SMALL_HEAP,
+    SPARED_BYTES,
+    free_heap,
+    sleep_ms,
+    ticks_diff,
+)
+from raft.loader import ALL, keep
 from raft.wire.messages import OK, STATUS
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -21,7 +26,6 @@ if TYPE_CHECKING:
 
     from raft.node.report import ReportedNode
 
-ATTEMPTS = 3  # of a node at its own status
 LAST_CHECKSUM = b"\3"  # the position of `uncompared` in pages.ORDER, as the third byte of a cursor
 
 
@@ -47,18 +51,13 @@ def status(node):
     return _merged(node, parts)
 
 
-async def status_in_turns(node: "ReportedNode") -> "dict | str":
-    """The same, over several turns of the event loop; "busy" if other work needs the heap."""
-    for _ in range(ATTEMPTS):
-        parts: list = []
+async def status_in_turns(node: "ReportedNode") -> dict:
+    """The same, over several turns of the event loop."""
+    parts: list = []
+    await sleep_ms(0)
+    for _ in _in_turns(node, parts, True):
         await sleep_ms(0)
-        for _ in _in_turns(node, parts, True):
-            await sleep_ms(0)
-            if not parts:
-                break
-        else:
-            return _merged(node, parts)
-    return "busy"
+    return _merged(node, parts)
 
 
 def _merged(node: "ReportedNode", parts: list) -> dict:
@@ -83,35 +82,14 @@ def _in_turns(node: "ReportedNode", parts: list, has_checksums: bool) -> "Iterat
     for _ in _add_parts(node, parts, has_checksums):
         node.pass_time()
         if ticks_diff(node.now, began) >= node.core.heartbeat_ms // 2 or not node.core.due_ms():
-            yield from _pause(node, parts)
+            yield
             began = node.now
-
-
-def _pause(node: "ReportedNode", parts: list) -> "Iterator":
-    """End the turn, unless the heap has no room for other work beside the status."""
-    unload_idle()  # The code of the latest part would otherwise count as in use.
-    if lacks_heap(RESUME_STATUS_BYTES):
-        return
-
-    def give_way(size: int = BESIDE_STATUS_BYTES) -> None:
-        """Drop the status and the requests behind it, unless so many bytes are free."""
-        if lacks_heap(size):
-            parts.clear()
-            on_short_heap.clear()
-            node.service.unfinished.clear()
-
-    on_short_heap.append(give_way)
-    yield
-    on_short_heap.clear()
-    give_way(RESUME_STATUS_BYTES)
-    if not parts:
-        yield  # Its caller doesn't resume it.
 
 
 def _add_parts(node: "ReportedNode", parts: list, has_checksums: bool = True) -> "Iterator":
     """Steps that add all but the fixed fields and the jobs. Later pages omit the checksums."""
-    if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
-        keep_status_code(True)  # whoever requests a status usually polls
+    if SMALL_HEAP and free_heap() >= SPARED_BYTES + footprints[ACTIVITY]:
+        keep(ALL)  # Whoever requests a status usually polls.
     if has_checksums:  # This comes first, so that all nodes tend to have it of the same index.
         parts.append(_store(node))
         yield

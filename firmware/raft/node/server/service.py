@@ -15,20 +15,9 @@ are computed in steps over several turns of the event loop, so that heartbeats s
 import struct
 
 from raft.consensus.constants import LEADER
-from raft.interpreter import (
-    HAS_PSRAM,
-    SMALL_HEAP,
-    WAKES_LATE,
-    ticks_diff,
-)
-from raft.limits import (
-    CLIENT_CODE_BYTES,
-    LAST_INDEX,
-    MAX_WAITING,
-    MAX_WAITING_BYTES,
-    MIN_STATUS_BYTES,
-)
-from raft.node.server.memory import drop_history_for, has_room_for_status, make_room
+from raft.heap_gate import STATUS, WATCH, admits, make_room, optional
+from raft.interpreter import GROWN_BYTES, HAS_PSRAM, SMALL_HEAP, WAKES_LATE, ticks_diff
+from raft.limits import LAST_INDEX, MAX_WAITING, MAX_WAITING_BYTES
 from raft.node.server.request import IN_DOUBT, UNPROPOSED, Request
 from raft.refusals import Busy, Full, HandingOver, NotLeader, Refused, TooLong
 from raft.state.kv import GET, MAX_KEY, value_at
@@ -51,7 +40,6 @@ BURST_MS = 30  # for requests, which then share one flash write; then peers have
 CROWD = 4  # datagrams in a row: then one that is missing was lost by a full socket, not in the air
 PACE_STEP = 2  # by which the pace rises for each such loss, or BUSY; each tick lowers it by one
 MAX_BACKLOG = 16  # datagrams in a row, after which `unfinished` goes on although more wait
-SHORTAGE_MS = 200  # A status waits this long for heap that a write may have taken for a moment.
 UPDATE = b"\6"  # how an admin request starts that isn't for admin.py
 MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
 # Of a request that a node sends for its app (app/data/opening.py). Other clients start at random.
@@ -100,8 +88,6 @@ class Service:
         self.sleepers: list = []  # The app's commands are woken when an entry is applied.
         self.watching: "Watching | None" = None  # It is loaded for the first watch.
         self.unfinished: "list[Request]" = []  # the oldest first
-        self._is_short = False  # whether the latest request for a status found the heap short
-        self._short_since = 0  # when that shortage was first seen, in ticks
 
     def receive(self, count: int) -> None:
         """Take in up to `count` waiting requests, and then go on with the unfinished ones.
@@ -125,8 +111,7 @@ class Service:
                 if self.has_begun or self._memory_errors == MAX_MEMORY_ERRORS:
                     raise
                 self.dropped += 1
-                if SMALL_HEAP:
-                    make_room(node, messages.MAX_NUMBER)  # evict all that clients have loaded
+                make_room(GROWN_BYTES)  # That evicts all optional work.
 
     def _receive_one(self) -> bool:
         """Whether another one may follow in this step."""
@@ -214,20 +199,21 @@ class Service:
 
     def report(self, request: Request, kind: int, cursor: bytes, reply: "Callable") -> "Iterator":
         """The steps that serve a STATUS or MEMBERS request. reply: such as `Service.reply`."""
-        node = self.node
-        if not self._is_short:
-            self._short_since = node.now  # type: ignore[assignment, unused-ignore]
-        self._is_short = not has_room_for_status(node)
-        if self._is_short:
-            if 0 <= ticks_diff(node.now, self._short_since) < SHORTAGE_MS:
-                return  # The client sends its request again.
-            if not drop_history_for(node, MIN_STATUS_BYTES):
-                return reply(request, messages.BUSY, self.short_status())
+        try:
+            if admits(STATUS):
+                return (yield from optional(self._report_steps, request, kind, cursor, reply))
+        except Busy:
+            pass
+        reply(request, messages.BUSY, self.short_status())
+
+    def _report_steps(
+        self, request: Request, kind: int, cursor: bytes, reply: "Callable"
+    ) -> "Iterator":
         from raft.node.report.status import first_steps
 
         # Each module is freed when the next one takes over, so no variable may keep it. status.py
         # returns the steps of page_reply.py, and those return the arguments for pages.py, or None.
-        stage: Iterable = first_steps(node, request, kind, cursor, reply)
+        stage: Iterable = first_steps(self.node, request, kind, cursor, reply)
         del first_steps
         stage = yield from stage  # type: ignore[assignment, func-returns-value]
         stage = yield from stage  # type: ignore[assignment, func-returns-value]
@@ -458,15 +444,18 @@ class Service:
     def _order(self, request: Request, payload: bytes) -> "Iterable":
         """Returns the steps that are left to serve an ADMIN request."""
         node = self.node
-        if not (SMALL_HEAP and node.should_defer()):
-            if payload[:1] != UPDATE or request.sent_with().number != OWNER or not node.on_update:
-                from raft.node.server.admin import order_steps
-
-                return order_steps(self, request, bytes(payload))
-            answer = node.on_update(payload)
-            if answer:
-                self.reply(request, messages.OK, answer)
+        if payload[:1] != UPDATE or request.sent_with().number != OWNER or not node.on_update:
+            return self._order_steps(request, bytes(payload))
+        answer = node.on_update(payload)
+        if answer:
+            self.reply(request, messages.OK, answer)
         return ()
+
+    def _order_steps(self, request: Request, order: bytes) -> "Iterator":
+        """A request that waits in the queue would otherwise hold a copy of that module."""
+        from raft.node.server.admin import order_steps
+
+        yield from order_steps(self, request, order)
 
     def read(self, request: Request, payload: bytes) -> None:
         how, query = payload[0] if payload else messages.LOCAL, payload[1:]
@@ -500,13 +489,18 @@ class Service:
 
     def _watch(self, request: Request, payload: bytes) -> None:
         if self.watching is None:
-            if SMALL_HEAP and not make_room(self.node, CLIENT_CODE_BYTES):
+            if not admits(WATCH):
                 return self.reply(request, messages.BUSY)
             from raft.node.server.watchers import Watching
 
             self.watching = Watching(self.node, self.reply)
         self.has_begun = True
         self.watching.ask(request, payload)
+
+    def evict_watches(self) -> bool:
+        """A tenant of the heap's gate. The clients repeat their polls."""
+        had_any, self.watching = bool(self.watching), None
+        return had_any
 
     def _read_here(self, request: Request, query: bytes) -> None:
         if not self.node.compaction.restored:

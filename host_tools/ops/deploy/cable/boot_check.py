@@ -17,7 +17,7 @@ from host_tools.device.messages.log_parser import Item, LogParser
 from host_tools.device.repl import ReplError
 from host_tools.ops.deploy.judging.regressions import counts
 from host_tools.ops.deploy.outcome import DeployError, Heap
-from host_tools.raftlib import CLIENT
+from host_tools.raftlib import CLIENT, excuses
 from host_tools.toolchain.symbols import Symbols
 
 UP_S = 60.0  # from a board's start to its node's, on a bad network
@@ -169,10 +169,10 @@ class _Start:
         elif what == "heal" and facts["cause"] == "soft_reset":
             self.lives -= 1  # the app hasn't run yet
         elif what == "no_loan":
-            self._notes.append(
-                f"its heap is {facts['bytes']:,} bytes smaller than planned: remove from the "
-                "board's boot.py whatever takes much memory or joins a network"
-            )
+            if excuses.SHORT_LOAN in self._excused:
+                self._notes.append(excuses.UNLENT % facts["bytes"])
+            else:
+                self._failure = self._failure or excuses.UNLENT % facts["bytes"]
         elif what == "board":
             self._opened_ms = item.ms
             if facts["role"] != "joining":

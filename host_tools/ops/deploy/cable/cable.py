@@ -12,7 +12,7 @@ from host_tools.device.romfs import ROM
 from host_tools.ops.deploy.cable import boot_check
 from host_tools.ops.deploy.cable.board_files import synchronise
 from host_tools.ops.deploy.job import NotTried
-from host_tools.ops.deploy.outcome import Deployed, DeployError, ProgramError
+from host_tools.ops.deploy.outcome import Deployed, DeployError, ProgramError, status_bytes
 from host_tools.ops.deploy.plan import (
     CONFIG,
     built,
@@ -23,7 +23,7 @@ from host_tools.ops.deploy.plan import (
     record,
     too_large,
 )
-from host_tools.raftlib import CLIENT, excuses, limits
+from host_tools.raftlib import CLIENT, excuses
 from host_tools.toolchain import archive, symbols
 from host_tools.toolchain.apps import libraries
 from host_tools.toolchain.firmware.module_names import file_of
@@ -99,7 +99,7 @@ def deploy(
         started = boot_check.until_up(repl.port, line, config, known, is_led, excused, report)
     heap = started.heap
     failure = started.failure or ("" if force or heap is None else heap.failure)
-    if heap and excuses.SHORT_HEAP not in excused and heap.free < limits.STATUS_BYTES:
+    if heap and excuses.SHORT_HEAP not in excused and heap.free < status_bytes(config):
         failure = failure or f"it leaves {heap.free:,} bytes of heap, too little for a status"
     if not failure:
         symbols.note_run(described.folder, config["id"])

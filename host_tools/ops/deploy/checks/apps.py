@@ -16,7 +16,7 @@ from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.checks import hazards, key_warnings, new_jobs
 from host_tools.ops.deploy.checks import settings as stored_settings
-from host_tools.ops.memory import board_plan, capacity, memory_advice
+from host_tools.ops.memory import board_plan, memory_advice
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import app_warnings, measuring, timing, tls
 from host_tools.toolchain.analysis.app_keys import Keys
@@ -64,7 +64,6 @@ def warnings(described: Cluster, is_flashing: bool) -> list[str]:
 
 def builds(described: Cluster, is_flashing: bool = False) -> list[Build]:
     """One for each kind, measured heap, capacity and app."""
-    capacity.note_capacities(described)
     found, apps = {}, _apps(described)
     rooms = []  # of the nodes with a small heap, in KB
     for member in _boards(described):
@@ -87,8 +86,6 @@ def builds(described: Cluster, is_flashing: bool = False) -> list[Build]:
             notes += [*app_warnings.find(apps[member.id]), *timing.notes(described, member, apps)]
             notes += measuring.warnings(apps[member.id])
         memory = board_plan.of(described, member, built)
-        fresh = board_plan.fresh(described, member, built)
-        notes += filter(None, [memory_advice.warning(memory, built.board, fresh)])
         if is_small and not member.is_client:
             notes += _tls_notes(member.board, built, described.app_of(member))
             rooms.append(memory.room_kb)

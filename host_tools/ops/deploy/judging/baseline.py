@@ -10,8 +10,9 @@ from host_tools.ops.deploy.judging import regressions
 from host_tools.ops.deploy.judging.observed import ObservedBoard, fetch_statuses, sampled_readings
 from host_tools.ops.deploy.judging.regressions import BUSY, Problem
 from host_tools.ops.deploy.network import network
+from host_tools.ops.deploy.outcome import status_bytes
 from host_tools.ops.memory import board_plan
-from host_tools.raftlib import excuses, limits
+from host_tools.raftlib import excuses
 from host_tools.toolchain import symbols
 
 KEPT = (
@@ -86,16 +87,15 @@ class Baseline:
             return False  # How much heap it took is unknown, and its fix has to go through.
         if self.is_suspect(job) or old and old.source_id not in (None, job.config["source"]):
             return True
-        kept = board_plan.load(self._cluster.folder, job.member.id)
-        inputs = board_plan.inputs(plan.built(job.config, job.cluster))
-        return bool(kept and kept.inputs not in (None, inputs))
+        built = plan.built(job.config, job.cluster)
+        return board_plan.has_other_inputs(self._cluster.folder, job.member.id, built)
 
     def excused(self, job: Job) -> list[str]:
         """What doesn't count against the new version at that board's start (ota/excuses.py)."""
         board, anywhere = self.board(job), self.problems()
         lines = regressions.excused(board.before, anywhere)
         if board.old and board.is_edited and BUSY not in anywhere and not self.is_suspect(job):
-            if network.free_heap(board.places[-1], job.member.id) >= limits.STATUS_BYTES:
+            if network.free_heap(board.places[-1], job.member.id) >= status_bytes(job.config):
                 return lines
         return [*lines, excuses.SHORT_HEAP]
 

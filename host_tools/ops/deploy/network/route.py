@@ -20,7 +20,7 @@ from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.network.transfer import Transfer
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.route import Options, Route, Turn
-from host_tools.ops.memory import board_plan, capacity
+from host_tools.ops.memory import capacity
 
 
 class NetworkRoute(Route):
@@ -50,7 +50,6 @@ class NetworkRoute(Route):
         if node not in busy.detailed(short) or self._options.is_flashing:
             raise NotUp(busy.explained([node], "it was left as it is: plug it in"))
         job.reached = ota.Reached(short[node], described, (described,), is_busy=True)
-        board_plan.note_status(described, job.member, short[node])
         job.config = self._config(job)
 
     def find_client(self, job: Job, report: Report) -> None:
@@ -104,10 +103,7 @@ class NetworkRoute(Route):
         self._old_boards.check_reached(job)
         self.survey(job)
         job.was_up = False
-        # Only the whole status has the capacity, which the node keeps.
-        has_grown = job.config.get("room_kb", 0) > planned.get("room_kb", 0)
-        ignored = dict.fromkeys(("room_kb", "heap_loan", "thread_stack") if has_grown else ())
-        if {**job.config, **ignored} != {**planned, **ignored}:
+        if job.config != planned:
             raise DeployError("its memory differs from what was planned for: deploy again")
         with suppress(capacity.TooSmall):  # The rollout has judged that.
             if capacity.shrinks(

@@ -1,0 +1,45 @@
+"""The memory plan knows of all code that a running board can load."""
+
+from unittest.mock import patch
+
+import pytest
+
+from host_tools.raftlib import limits, loader
+from host_tools.toolchain import building
+from host_tools.toolchain.firmware.linked_firmware import UNLOADED
+from host_tools.toolchain.firmware.module_names import file_of
+from host_tools.toolchain.memory import activities
+from host_tools.toolchain.memory.activities import LAST_MARGIN_BYTES, Work
+from tests.boards import pressure
+
+# The starter's board loads these only at its start or stop, after a failure, or never.
+OUTSIDE_THE_PLAN = (
+    "board.app.relaunch", "board.app.renamed", "board.serial.usb", "board.supervision.failure",
+    "raft.app.locks.release", "raft.app.schedules.sharing", "raft.app.worker", "raft.wire.resolver",
+)  # fmt: skip
+
+
+@pytest.mark.slow
+def test_each_module_of_the_starter_is_resident_or_belongs_to_an_activity(tmp_path):
+    with patch.object(activities, "of", wraps=activities.of) as of:
+        pressure.starter(tmp_path, "pass")
+    building.forget()
+    firmware = of.call_args.args[0]
+
+    for_the_start = UNLOADED - set(loader.ON_DEMAND.split())
+    known = {*map(file_of, (*firmware.imports, *for_the_start)), *firmware.loaded}
+
+    assert firmware.files.keys() - known == set(map(file_of, OUTSIDE_THE_PLAN))
+
+
+@pytest.mark.parametrize(
+    "footprints, set_aside",
+    [
+        ({"takeover": 9000, "snapshot": 500, "status": 1000}, 12_500 + LAST_MARGIN_BYTES),
+        ({"status": 4000, "watch": 3000}, 7000 + limits.MARGIN_BYTES),
+        ({"status": 1000, "page": 6000}, 6000 + limits.MARGIN_BYTES),
+    ],
+    ids=["a takeover beside a snapshot", "a status beside the run", "the page after the run"],
+)
+def test_the_largest_combination_is_set_aside(footprints, set_aside):
+    assert Work({"run": 3000, **footprints}).set_aside == set_aside
