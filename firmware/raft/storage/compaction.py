@@ -41,9 +41,6 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Callable, Iterator
 
-    from raft.consensus.raft import Raft
-    from raft.storage.log import Log
-    from raft.storage.ring import Snapshot
 
 # One slice pays for so many bytes of entries, at most and at least.
 SLICE_PAYS_BYTES, MIN_SLICE_PAYS_BYTES = 256, 32
@@ -71,19 +68,6 @@ def sectors_needed(max_bytes):
     meanwhile, and the reserve.
     """
     return RESERVE + 4 * snapshot_sectors(max_bytes) + 2
-
-
-class Writer:
-    """A snapshot that is being written. write_out.py has its functions."""
-
-    core: "Raft"
-    log: "Log"  # of that core
-    coming: "Snapshot"  # as the store has it
-    chunks: "Iterator[bytes | bytearray]"  # that the state machine has yet to give
-    rest: bytes  # of the last chunk
-    blob: "bytearray | None" = None  # whose value follows that
-    copied: int  # of that value, in bytes
-    extents: bytearray  # where those have gone
 
 
 class Compaction:
@@ -230,13 +214,13 @@ class Compaction:
 
         if MAY_ADD_MACHINE:
             try:
-                writer = begin_writing(Writer(), core, chunks(), applied, members)
+                writer = begin_writing(core, chunks(), applied, members)
             except Busy:  # An app's machine gives no snapshot, so the log has to stay.
                 return None
             core.log.coming = None
             return writer
         core.log.coming = None
-        return begin_writing(Writer(), core, chunks(), applied, members)
+        return begin_writing(core, chunks(), applied, members)
 
     def keep_pace(self, applied: int) -> bool:
         """Write PACE_SLICES slices if the node is in debt. Returns whether it has written all."""

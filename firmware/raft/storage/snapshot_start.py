@@ -6,7 +6,8 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Callable
 
-    from raft.storage.compaction import Compaction, Writer
+    from raft.storage.compaction import Compaction
+    from raft.storage.write_out import Writer
 
 
 def try_to_start(compaction: "Compaction", applied: int, chunks: "Callable") -> "Writer | None":

@@ -14,7 +14,24 @@ from raft.wire.messages import MAX_PIECE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.storage.compaction import Writer
+    from typing import Iterator
+
+    from raft.consensus.raft import Raft
+    from raft.storage.log import Log
+    from raft.storage.ring import Snapshot
+
+
+class Writer:
+    """A snapshot that is being written. A method would keep this module in the heap."""
+
+    core: "Raft"
+    log: "Log"  # of that core
+    coming: "Snapshot"  # as the store has it
+    chunks: "Iterator[bytes | bytearray]"  # that the state machine has yet to give
+    rest: bytes  # of the last chunk
+    blob: "bytearray | None" = None  # whose value follows that
+    copied: int  # of that value, in bytes
+    extents: bytearray  # where those have gone
 
 
 def write_received(store, ready) -> None:
@@ -22,11 +39,12 @@ def write_received(store, ready) -> None:
     store._write_chunks(ready)
 
 
-def begin_writing(writer: "Writer", core, chunks, index: int, members: tuple) -> "Writer":
+def begin_writing(core, chunks, index: int, members: tuple) -> Writer:
     """Begin the snapshot that has those chunks of the state after the entry `index`.
 
     members: (index, Members) of the configuration at that entry. core: whose log it is.
     """
+    writer = Writer()
     writer.core, writer.log = core, core.log
     store = core.log.store
     writer.chunks = chunks
@@ -37,7 +55,7 @@ def begin_writing(writer: "Writer", core, chunks, index: int, members: tuple) ->
     return writer
 
 
-def write_slice(writer: "Writer") -> bool:
+def write_slice(writer: Writer) -> bool:
     """Returns whether the snapshot is whole."""
     keep(__name__)
     store = writer.log.store
@@ -52,7 +70,7 @@ def write_slice(writer: "Writer") -> bool:
     return size < len(slice)
 
 
-def count_sectors(writer: "Writer") -> int:
+def count_sectors(writer: Writer) -> int:
     """Note how many sectors it has taken. Returns how many a start would get back of them.
 
     reclaim.py merges whole sectors, so entries between the slices may keep twice their size.
@@ -62,7 +80,7 @@ def count_sectors(writer: "Writer") -> int:
     return max(0, min(taken, 2 * taken - (writer.log.store.newest - writer.coming.first)))
 
 
-def _end(writer: "Writer") -> None:
+def _end(writer: Writer) -> None:
     """Keep the entries behind the snapshot, unless they block the ring for good.
 
     A follower that lags too far can't learn whether its last entries are committed. They then
@@ -82,7 +100,7 @@ def _end(writer: "Writer") -> None:
         writer.core.recovery.lose_uncommitted(store.doubt)
 
 
-def _fill(writer: "Writer", slice: memoryview) -> int:
+def _fill(writer: Writer, slice: memoryview) -> int:
     """Put the next chunks there. Returns the bytes: fewer than it has at the end of all."""
     at = 0
     while at < len(slice):
@@ -98,7 +116,7 @@ def _fill(writer: "Writer", slice: memoryview) -> int:
     return at
 
 
-def _take_chunk(writer: "Writer") -> bool:
+def _take_chunk(writer: Writer) -> bool:
     """Whether there is another one."""
     for chunk in writer.chunks:
         if type(chunk) is bytearray:  # a blob, of the machine without a name
@@ -110,7 +128,7 @@ def _take_chunk(writer: "Writer") -> bool:
     return False
 
 
-def _copy_value(writer: "Writer", slice: memoryview, at: int) -> int:
+def _copy_value(writer: Writer, slice: memoryview, at: int) -> int:
     """Copy as much of the blob's value as fits behind `at`; returns how much that is."""
     blobs, blob = writer.log.store.blobs, writer.blob
     rest = blobs.see(blob)[writer.copied :]

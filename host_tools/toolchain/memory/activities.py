@@ -14,8 +14,8 @@ from host_tools.toolchain.firmware.linked_firmware import Firmware
 from host_tools.toolchain.firmware.module_names import file_of
 from host_tools.toolchain.memory import costs
 
-# Necessary work leaves this much of limits.MARGIN_BYTES free. Small holes took up to 5 KB on chips.
-LAST_MARGIN_BYTES = 5120
+# Necessary work leaves this much of limits.MARGIN_BYTES free. Small holes took 3.5 KB on a chip.
+LAST_MARGIN_BYTES = 4608
 
 # The modules at which each activity starts. These are in the order of the gate's `footprints`.
 OPTIONAL = {

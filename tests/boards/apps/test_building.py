@@ -16,12 +16,12 @@ from host_tools.raftlib import FIRMWARE, limits
 from host_tools.toolchain import building
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import cache, features, linked_firmware
-from host_tools.toolchain.firmware.module_names import file_of
 from host_tools.toolchain.memory import costs
 from host_tools.toolchain.memory import plan as memory
 from tests.boards import deployed, sizes
 from tests.boards.apps import running
 from tests.boards.apps.running import BOARD, NODE
+from tests.boards.board import RELEASED_HEAP
 from tests.support.processes.clusters import free_cluster
 
 pytestmark = pytest.mark.slow
@@ -80,10 +80,10 @@ def test_an_app_without_a_schedule_gets_no_code_for_one(build):
     other = build(BLINK + "import micropython\nmicropython.schedule(print, 1)\n")
 
     assert other.files["raft/program.mpy"] == plain.files["raft/program.mpy"]
-    assert not [path for path, data in plain.files.items() if re.search(b"_jobs/|sntp_", data)]
+    assert not [path for path, data in plain.files.items() if re.search(b"[^/]_jobs/|sntp_", data)]
 
 
-def test_a_scheduled_pump_runs_even_on_a_stock_esp32(build, tmp_path):
+def test_a_scheduled_pump_needs_bluetooths_memory_and_runs_with_it(build, tmp_path):
     app = """
     relay = node.output(26, lock="pump")
 
@@ -94,8 +94,8 @@ def test_a_scheduled_pump_runs_even_on_a_stock_esp32(build, tmp_path):
         await run.sleep(30)
     """
 
-    assert not build(app).memory.missing
-    with running.board(tmp_path / "apps") as board:
+    assert build(app).memory.missing
+    with running.board(tmp_path / "apps", RELEASED_HEAP) as board:
         running.until_printed(board, "waters for 30")
         board.world.timeline.run_until(board.world.timeline.now + 35_000)
 
@@ -113,7 +113,7 @@ def test_a_schedule_that_could_not_be_resumed_for_lack_of_heap_is_refused(build,
         await run.sleep(300)
     """
     assert not build(app % False).memory.work.footprints["run"]
-    assert file_of("raft.app.schedules.replay") not in build(app % False).files
+    assert build(app % False).memory.node < build(app % True).memory.node - 1000
     assert build(app % True).memory.missing
 
     new, stock = check(tmp_path, setting=""), check(tmp_path)

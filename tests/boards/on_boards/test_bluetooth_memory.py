@@ -57,7 +57,9 @@ def test_up_converts_one_installed_board_and_converts_it_back(tmp_path):
         assert "node 1: Bluetooth's 39 KB of RAM were released" in desk.told("up", *up)
 
         assert gained(one) == pytest.approx(memory.GAIN, abs=256) and gained(other) < 100
-        assert one.memory.left > other.memory.left + 8000, "the radio gains too"
+        # The heap's second area takes eight more steps of ESP-IDF's heap.
+        gains = memory.RELEASED_BYTES - 8 * memory.BLOCK_STEP
+        assert one.memory.left - other.memory.left == gains, "the radio gains too"
         assert int(one.events("recovered")[-1].facts["last"]) and not one.events("learner")
         assert desk.firmware.read_bytes() == image
         assert "nothing: it was up" in desk.told("up", *up)

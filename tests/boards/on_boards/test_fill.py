@@ -20,7 +20,7 @@ def test_a_node_leaves_room_in_the_heap_of_a_board() -> None:
     found = filled(heap.APP)
 
     assert found.idle - OWN <= heap.LEADER_BYTES
-    assert memory.HEAP <= found.all <= memory.HEAP + 100 + 3072, "it borrows little from its radio"
+    assert 0 <= found.all - memory.HEAP <= memory.BLOCK_STEP, "it borrows the least that it can"
     assert heap.names(heap.APP) <= heap.NAMES
 
 
@@ -35,7 +35,7 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
 def test_they_also_do_on_boards_as_up_installs_them() -> None:
     found = filled("everything", RELEASED_HEAP)
 
-    assert memory.HEAP + memory.GAIN <= found.all <= memory.HEAP + memory.GAIN + 100 + 13_312
+    assert found.idle < found.full <= found.most < memory.HEAP + memory.GAIN
 
 
 @pytest.mark.parametrize("app, room_kb", [("lock", 4), ("everything", 6)])

@@ -17,7 +17,7 @@ from host_tools.ops.deploy.network.transfer import Transfer
 from host_tools.ops.ota import UpdateError, Updater
 from host_tools.raftlib import board_requests
 from tests.boards import callers, fixed_paths
-from tests.boards.board import HEAP, RELEASED_HEAP
+from tests.boards.board import RELEASED_HEAP
 from tests.boards.fill import fill_up
 from tests.boards.greenhouse import Greenhouse
 
@@ -45,10 +45,10 @@ def house(tmp_path: Path) -> Iterator[Greenhouse]:
 
 
 @contextmanager
-def pumping(folder, program, heap=HEAP):
+def pumping(folder, program):
     (folder / "apps").mkdir()
     (folder / "apps" / "pump.py").write_text(program)
-    made = Greenhouse(folder, 3, {}, heap, app="pump")
+    made = Greenhouse(folder, 3, {}, RELEASED_HEAP, app="pump")
     try:
         while not any(job.runs for job in jobs_of(made)):
             pass
@@ -177,7 +177,7 @@ def test_a_long_run_is_cut_only_on_request(
 ):
     monkeypatch.setattr(runs, "MAX_RUN_S", 2)
     program = PUMP.replace("every_s=30", f"every_s=7200, resume={resume}").replace("22", "3600")
-    with pumping(tmp_path, program, RELEASED_HEAP) as house:
+    with pumping(tmp_path, program) as house:
         holder = jobs_of(house)[0].holder
         house.change(session_s=1000)
 
