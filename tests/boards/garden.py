@@ -10,6 +10,7 @@ from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.device import heaps
 from host_tools.device.messages.log_parser import parse
 from host_tools.toolchain import building
+from host_tools.toolchain.memory import costs
 from tests.boards import callers, deployed
 from tests.boards.board import RELEASED_HEAP
 from tests.boards.greenhouse import START_MS, Greenhouse
@@ -128,7 +129,7 @@ class Garden(Greenhouse):
         heaps.save(self.described, member, heaps.Measured(is_released=True))
         flash = deployed.flash(self.described, member.id)
         board = TimedBoard(self.world, member.id, flash, RELEASED_HEAP)
-        board.environment["BOARD_RELEASED"] = "1"
+        board.environment |= {"BOARD_RELEASED": "1", "BOARD_BALLAST": str(costs.CHIP_ALLOWANCE)}
         return board
 
     def _begin_run(self):

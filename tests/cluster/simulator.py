@@ -583,10 +583,22 @@ def check(seed: int, steps: int, kind=World) -> World:  # type: ignore[no-untype
         raise
 
 
+class _NoEntropy:
+    """In place of `os`. What a garbled datagram does depends on the IV of its cipher."""
+
+    urandom = bytes
+
+
 def fingerprint(seed: int, steps: int) -> int:
     """A number that is the same if, and only if (nearly), the same has happened."""
     lines: list[str] = []
-    run(seed, steps, lines.append)
+    from raft.wire import cipher
+
+    real, cipher.os = cipher.os, _NoEntropy  # type: ignore[attr-defined, assignment]
+    try:
+        run(seed, steps, lines.append)
+    finally:
+        cipher.os = real  # type: ignore[attr-defined]
     return crc32("\n".join(lines).encode())
 
 

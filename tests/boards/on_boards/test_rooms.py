@@ -25,8 +25,8 @@ pytestmark = pytest.mark.slow
 
 KB = 1024
 ROOM = 2 * KB  # that the large app leaves; with more, a board may just hold a full store
-# The large app's plan counts on a loan of 13 KB. These boards lend only what its start needs.
-LOAN = 2 * KB
+# The large app's plan counts on a loan of 11 KB. These boards lend only what its start needs.
+LOAN = 4 * KB
 SNAPSHOT_BYTES = 6500  # that it takes to receive one
 HEAP = f"{int(SCARCE_HEAP.removesuffix('k')) + LOAN // KB}k"
 

@@ -124,7 +124,7 @@ async def bridge(garden):
 
 def stalls(garden, works):
     """The longest turn and the longest gap between heartbeats, of the works that exceed a bound."""
-    assert garden.statuses()[garden.leader.id]["heap_free"] < 14_000  # It keeps no status code.
+    assert garden.statuses()[garden.leader.id]["heap_free"] < 13_000  # It keeps no status code.
     found, heartbeat_ms = {}, garden.described.heartbeat_ms
 
     def repeat(work):
