@@ -17,6 +17,7 @@ OUTSIDE_THE_PLAN = (
     "board.app.relaunch", "board.app.renamed", "board.serial.usb", "board.supervision.failure",
     "raft.app.locks.release", "raft.app.schedules.sharing", "raft.app.worker", "raft.wire.resolver",
 )  # fmt: skip
+MEASURED = "main.py", "board/no_bluetooth.mpy", "raft/native.mpy"  # They are in the node's cost.
 
 
 @pytest.mark.slow
@@ -27,7 +28,7 @@ def test_each_module_of_the_starter_is_resident_or_belongs_to_an_activity(tmp_pa
     firmware = of.call_args.args[0]
 
     for_the_start = UNLOADED - set(loader.ON_DEMAND.split())
-    known = {*map(file_of, (*firmware.imports, *for_the_start)), *firmware.loaded}
+    known = {*map(file_of, (*firmware.imports, *for_the_start)), *firmware.loaded, *MEASURED}
 
     assert firmware.files.keys() - known == set(map(file_of, OUTSIDE_THE_PLAN))
 
