@@ -363,10 +363,9 @@ def _peaks(site):
     seconds = count(1)  # See SURVEYING.
     peaks["verdict"] = usual(lambda: client.put("settings/run_s", str(next(seconds))))
     peaks["page"] = usual(history)
-    for name in "snapshot", "watch":  # These keep their heap after their request.
-        before = at_rest()
-        site.do(lambda _, name=name: getattr(site, name)(client, board))
-        peaks[name] = min(site.run(250) or board.memory.lives for _ in range(3)) - before
+    before = at_rest()
+    site.do(lambda _: site.snapshot(client, board))  # It keeps its heap after its request.
+    peaks["snapshot"] = min(site.run(250) or board.memory.lives for _ in range(3)) - before
     return peaks
 
 

@@ -2,13 +2,10 @@
 
 import pytest
 
-from host_tools.config import boards
-from host_tools.device.images import bluetooth_memory
 from host_tools.ops.deploy import runs
 from host_tools.toolchain import building
-from tests.boards import images
-from tests.boards.board import PROMPT, Board, level
-from tests.boards.one_board import CHIP, KIND, PORT, OneBoard, described
+from tests.boards.board import PROMPT, flashed, level
+from tests.boards.one_board import CHIP, PORT, OneBoard, described
 
 pytestmark = pytest.mark.slow
 
@@ -37,10 +34,7 @@ def test_a_run_that_cannot_be_resumed_is_cut_only_on_request(tmp_path, monkeypat
     building.forget()
     monkeypatch.setattr(runs, "MAX_RUN_S", 1)
     monkeypatch.setattr(runs, "_held_by", lambda *arguments: None)  # The network is silent.
-    board = Board(tmp_path / PORT, CHIP)
-    released = images.STOCK + b"".join(bluetooth_memory.TABLES.values())
-    images.install(board.flash, CHIP, boards.load(KIND).partitions, released)
-    with board:
+    with flashed(tmp_path / PORT, CHIP) as board:
         board.until_printed(PROMPT)
         desk = OneBoard(tmp_path, board)
         desk.done("deploy")
