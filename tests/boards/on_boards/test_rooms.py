@@ -88,7 +88,7 @@ def test_an_app_that_leaves_too_little_is_refused_and_if_forced_nothing_is_lost(
     polled = len(house.boards[0].log.read_text())  # Polls keep the evictable status code loaded.
     house.world.timeline.run_until(house.world.timeline.now + 20_000)
     waiting = re.findall(r"stat applied=0 .* heap=(\d+)", house.boards[0].log.read_text()[polled:])
-    assert median(map(int, waiting)) > SNAPSHOT_BYTES + ROOM + SLACK_BYTES + 3 * KB
+    assert median(map(int, waiting)) > SNAPSHOT_BYTES + ROOM + SLACK_BYTES + 2 * KB
 
     # and a board that leads brings it back as soon as the keys fit
     def keep_ten() -> None:

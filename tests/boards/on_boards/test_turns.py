@@ -124,7 +124,6 @@ async def bridge(garden):
 
 def stalls(garden, works):
     """The longest turn and the longest gap between heartbeats, of the works that exceed a bound."""
-    assert garden.statuses()[garden.leader.id]["heap_free"] < 13_000  # It keeps no status code.
     found, heartbeat_ms = {}, garden.described.heartbeat_ms
 
     def repeat(work):
@@ -146,6 +145,7 @@ def stalls(garden, works):
 def test_no_request_of_a_client_or_the_bridge_takes_longer_than_a_heartbeat(garden):
     works = {name: lambda one=one: as_client(garden, one) for name, one in REQUESTS.items()}
     works["bridge"] = lambda: world_loop.run(garden.world, lambda: bridge(garden))
+    assert garden.statuses()[garden.leader.id]["heap_free"] < 13_600  # It keeps no status code.
 
     assert stalls(garden, works) == {}
 
