@@ -80,8 +80,6 @@ def test_the_caller_gets_the_error_and_the_nodes_agree(tmp_path, right, wrong, e
 )
 def test_the_verdict_shows_a_node_that_applies_differently(tmp_path, wrong, problem):
     with voting(tmp_path, "+ 1", wrong) as scene:
-        with scene.simulation.computer().client(10) as client:
-            client.transfer(1)  # A leader whose machine has failed takes no command for it.
         until(scene, lambda: len(said(scene, "tomatoes: ")) >= 2)
         scene.simulation.run(1)
         assert problems(scene) == {problem}

@@ -6,9 +6,6 @@ from host_tools.testing import Project
 from tests.support.project import projects
 
 VOTES = """
-import asyncio
-from raft.requests import NotCommitted
-
 class Votes:
     max_bytes = 64
     count = 0
@@ -38,11 +35,7 @@ votes = node.machine("votes", Votes())
 
 @node.task
 async def vote():
-    while True:
-        try:
-            return await votes.command(b"x", wait=True)
-        except NotCommitted:  # The board without the app may win an election, and then hands over.
-            await asyncio.sleep(0.5)
+    await votes.command(b"x", wait=True)
 """
 
 

@@ -70,6 +70,16 @@ def sectors_needed(max_bytes):
     return RESERVE + 4 * snapshot_sectors(max_bytes) + 2
 
 
+def _next_chunk(chunks: "Iterator[bytes | bytearray]") -> "bytes | bytearray | None":
+    """Resident, because a paused generator keeps the module that has last resumed it in the heap.
+
+    MicroPython saves the caller's globals in the generator's frame (py/objgenerator.c).
+    """
+    for chunk in chunks:
+        return chunk
+    return None
+
+
 class Compaction:
     """Compacts the log of `core` in `store`, whose state machine is `machine` (Sessions).
 
@@ -181,7 +191,7 @@ class Compaction:
         has_written = writer is not None and store.coming is writer.coming
         if has_written:
             from raft.storage.write_out import count_sectors, write_slice
-        if writer and has_written and not write_slice(writer):
+        if writer and has_written and not write_slice(writer, _next_chunk):
             self.writer = writer
             store.snapshot_sectors = max(1, self._sectors - count_sectors(writer))
             # Entries between slices take room twice (`count_sectors`). At this rate, a whole

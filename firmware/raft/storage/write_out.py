@@ -14,11 +14,13 @@ from raft.wire.messages import MAX_PIECE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Iterator
+    from typing import Callable, Iterator
 
     from raft.consensus.raft import Raft
     from raft.storage.log import Log
     from raft.storage.ring import Snapshot
+
+    NextChunk = Callable[[Iterator[bytes | bytearray]], bytes | bytearray | None]
 
 
 class Writer:
@@ -55,14 +57,14 @@ def begin_writing(core, chunks, index: int, members: tuple) -> Writer:
     return writer
 
 
-def write_slice(writer: Writer) -> bool:
-    """Returns whether the snapshot is whole."""
+def write_slice(writer: Writer, next_chunk: "NextChunk") -> bool:
+    """Returns whether the snapshot is whole. next_chunk: see compaction.py."""
     keep(__name__)
     store = writer.log.store
     # One record, so that its blobs have one position. It is put together at the end of the
     # store's buffer, which a record on its way to the flash doesn't reach.
     slice = store.reader.view[-store.piece_bytes(MAX_PIECE) :]
-    size = _fill(writer, slice)
+    size = _fill(writer, slice, next_chunk)
     store.add_to_snapshot(slice[:size])
     if size < len(slice):
         keep(__name__, False)
@@ -100,7 +102,7 @@ def _end(writer: Writer) -> None:
         writer.core.recovery.lose_uncommitted(store.doubt)
 
 
-def _fill(writer: Writer, slice: memoryview) -> int:
+def _fill(writer: Writer, slice: memoryview, next_chunk: "NextChunk") -> int:
     """Put the next chunks there. Returns the bytes: fewer than it has at the end of all."""
     at = 0
     while at < len(slice):
@@ -111,21 +113,20 @@ def _fill(writer: Writer, slice: memoryview) -> int:
             at += size
         elif writer.blob:
             at += _copy_value(writer, slice, at)
-        elif not _take_chunk(writer):
-            break
+        else:
+            chunk = next_chunk(writer.chunks)
+            if chunk is None:
+                break
+            _take_chunk(writer, chunk)
     return at
 
 
-def _take_chunk(writer: Writer) -> bool:
-    """Whether there is another one."""
-    for chunk in writer.chunks:
-        if type(chunk) is bytearray:  # a blob, of the machine without a name
-            writer.rest = struct.pack("<HB", 1 + size_of(chunk), 0) + chunk[: chunk[-1]]
-            writer.blob, writer.copied, writer.extents = chunk, 0, bytearray()
-        else:
-            writer.rest = struct.pack("<H", len(chunk)) + chunk
-        return True
-    return False
+def _take_chunk(writer: Writer, chunk: "bytes | bytearray") -> None:
+    if type(chunk) is bytearray:  # a blob, of the machine without a name
+        writer.rest = struct.pack("<HB", 1 + size_of(chunk), 0) + chunk[: chunk[-1]]
+        writer.blob, writer.copied, writer.extents = chunk, 0, bytearray()
+    else:
+        writer.rest = struct.pack("<H", len(chunk)) + chunk
 
 
 def _copy_value(writer: Writer, slice: memoryview, at: int) -> int:
