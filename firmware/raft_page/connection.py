@@ -21,7 +21,8 @@ SEND_MS = 5000  # for which a reply may wait for its reader, in all
 CLOSE_MS = 500  # for the peer to close first
 POLL_MS = 20
 INTERNAL_DATA = 0x804  # the part of ESP-IDF's heap that the radio can use
-SEGMENT_BYTES = 2000  # that lwIP takes of it for a write, however short, until that is acknowledged
+SEGMENT_BYTES = 1700  # that lwIP takes of it for a write, however short, until that is acknowledged
+ARRIVALS_BYTES = 1600  # that it takes for the connections that server.py may accept meanwhile
 FRAME_BYTES = 2600  # that the radio needs in one piece to receive anything
 
 HEAD = (
@@ -115,7 +116,8 @@ class Connection:
         free = largest = 0
         for region in esp32.idf_heap_info(INTERNAL_DATA):
             free, largest = free + region[1], max(largest, region[2])
-        if free < RADIO_BYTES + SEGMENT_BYTES or largest < SEGMENT_BYTES + FRAME_BYTES:
+        spare = min(free - RADIO_BYTES - ARRIVALS_BYTES, largest - FRAME_BYTES)
+        if spare < SEGMENT_BYTES:
             raise OSError(EAGAIN)
         return self._socket.send(data)
 
