@@ -7,7 +7,7 @@ str counts as its UTF-8, and a result of None as empty. This follows from a fail
 - room_for, query: `command` or `query` raises NotCommitted.
 - apply: `command` raises RuntimeError; other clients get the bytes 255 and 0, and "apply failed".
 - apply with OSError or ImportError, which may differ between nodes; reset; restore: this node halts
-  the machine until it restarts. An update on trial is rolled back.
+  the machine until it restarts, and leaves the lead to others. An update on trial is rolled back.
 - One of those three with MemoryError: the node fails, and restarts from flash.
 - snapshot: the machine's commands are refused.
 
@@ -185,6 +185,13 @@ class Guarded:
         self._is_halted = True
         self.report(method, error)
         self.problem = self._reported
+        # As a leader it would refuse the machine's commands for the whole cluster.
+        from raft.node.server.handover import hand_over
+
+        core = self._node.core
+        if core:
+            core.delay_ms = core.election_high
+            hand_over(self._node, self.machine_name)
 
     def report(self, method: str, error: BaseException) -> None:
         text = "%s() of the state machine has failed: %.80r" % (method, error)
