@@ -15,7 +15,7 @@ An order, behind the header of a client's ADMIN frame:
               checked that every member can hold the result (host_tools/ops/backup/restore.py)
 """
 
-from raft.interpreter import WAKES_LATE
+from raft.loader import keep
 from raft.members import DEAD, LEARNER, RECORD_BYTES, STANDBY, VOTER, Members, is_valid
 from raft.node.server.request import TRANSFERRING
 from raft.refusals import HandingOver, NotLeader, Refused
@@ -25,8 +25,6 @@ from raft.wire.udp import AUTO
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Iterator
-
     from raft.node.server.request import Request
     from raft.node.server.service import Service
 
@@ -47,22 +45,19 @@ class Senseless(Exception):
     """These bytes are no order."""
 
 
-def order_steps(service: "Service", request: "Request", order: bytes) -> "Iterator":
-    """A change of members loads more code than any other request, so a board gives it a turn."""
-    core = service.node.core
+def accept(service: "Service", request: "Request") -> bool:
+    """Whether the order is no copy of one that waits. This code then stays for `serve`."""
     for waiting in service.pending + list(service.writes.values()):
         if waiting.copy_key == request.copy_key:
-            return
-    if WAKES_LATE:
-        yield
-    service.has_begun = True
-    serve(service, core, request, order)
-    if WAKES_LATE:  # The entry is written and sent before another request goes on.
-        yield
+            return False
+    keep(__name__)
+    return True
 
 
 def serve(service, core, request, order):
     """Do what a client's `order` says, and answer, or let `service` do so when that is due."""
+    keep(__name__, False)
+    service.has_begun = True
     if order == bytes((COMPACT,)):
         service.node.compaction.wanted = service.node.applied
         return service.reply(request, OK)

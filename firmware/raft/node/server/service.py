@@ -350,7 +350,9 @@ class Service:
         if not leading:  # This comes first, because another node may judge the command differently.
             return self.reply(request, messages.NOT_LEADER)
         if not self._sessions.is_valid(data):
-            return self.reply(request, messages.BAD)
+            # A board that is being updated lacks its app's machines, and soon hands the lead over.
+            can_judge = not self._sessions.machine.stand_in
+            return self.reply(request, messages.BAD if can_judge else messages.BUSY)
         node, head = self.node, bytes(data[:HEADER_BYTES])
         epoch = node.capacities.epoch
         # Epoch and free room are known once all earlier terms are applied.
@@ -452,10 +454,26 @@ class Service:
         return ()
 
     def _order_steps(self, request: Request, order: bytes) -> "Iterator":
-        """A request that waits in the queue would otherwise hold a copy of that module."""
-        from raft.node.server.admin import order_steps
+        """A change of members loads more code than any other request, so a board gives it a turn.
 
-        yield from order_steps(self, request, order)
+        These steps are resident: a paused function of admin.py would keep the gate from evicting it.
+        """
+        if self._accept_order(request):
+            if WAKES_LATE:
+                yield
+            self._serve_order(request, order)
+            if WAKES_LATE:  # The entry is written and sent before another request goes on.
+                yield
+
+    def _accept_order(self, request: Request) -> bool:
+        from raft.node.server.admin import accept
+
+        return accept(self, request)
+
+    def _serve_order(self, request: Request, order: bytes) -> None:
+        from raft.node.server.admin import serve
+
+        serve(self, self._core, request, order)
 
     def read(self, request: Request, payload: bytes) -> None:
         how, query = payload[0] if payload else messages.LOCAL, payload[1:]
