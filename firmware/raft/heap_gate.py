@@ -27,13 +27,14 @@ if TYPE_CHECKING:
     T = TypeVar("T")
     Ts = TypeVarTuple("Ts")
 
-STATUS, WATCH, LOGS, VERDICT, PAGE = 0, 1, 2, 3, 4  # the optional activities; an export is a watch
-SLICE = 5  # of a snapshot, which lets other necessary work go first (storage/compaction.py)
+# The optional activities. An export is a watch, and a verdict is the last step of a survey.
+STATUS, WATCH, LOGS, VERDICT, SURVEY, PAGE = 0, 1, 2, 3, 4, 5
+SLICE = 6  # of a snapshot, which lets other necessary work go first (storage/compaction.py)
 TRIES, RETRY_MS = 20, 100  # of a task that waits for its turn
 
 # The most code that each of those has in the heap, in bytes. The plan computes these for the
 # board's own link, and board/stages.py takes them from the configuration.
-footprints = [0] * 6
+footprints = [0] * 7
 # Each function frees heap that optional work keeps between requests, and returns whether it has
 # found any. The one that costs clients least comes first.
 tenants: "list[Callable[[], object]]" = []

@@ -69,7 +69,7 @@ ON_DEMAND = (
     "raft.consensus.conf_change raft.consensus.conflicts raft.consensus.snapshot_in "
     "raft.consensus.snapshot_out raft.consensus.trust raft.consensus.upkeep "
     "raft.health.board_problems raft.health.input_problems raft.health.job_problems "
-    "raft.health.restarts raft.health.spares raft.health.verdict "
+    "raft.health.restarts raft.health.spares raft.health.survey raft.health.verdict "
     "raft.node.capacity.overfull raft.node.capacity.publisher raft.node.capacity.review "
     "raft.node.capacity.table "
     "raft.node.founding.adoption raft.node.founding.claims raft.node.founding.first_id "

@@ -390,9 +390,9 @@ class Node(Driver):
 
         It needs no leader. Raises NotCommitted if this board can't tell now.
         """
-        from raft.health.survey import survey
+        from raft.health.survey_start import verdict_of
 
-        return survey(self)
+        return verdict_of(self)
 
     def page_status(self):
         """For the page's server: the fields of `status` that it shows. It is no part of the API."""

@@ -39,6 +39,7 @@ from tests.support.clients import raw_http
 STARTER = (PACKAGE / "starter" / "pump.py.txt").read_text(encoding="utf-8")
 PIN, JOB = 26, "pump"
 STEP_MS, START_MS = 250, 8000
+ROOMY_HEAP = "800k"
 PADDING = 64  # bytes: the plan accepts the app, and would refuse it with so many more
 
 
@@ -69,7 +70,8 @@ def planned(described):
 class Site:
     """answered: by activity and board, the requests that have got what they wanted.
 
-    config: replaces keys of each board's. is_exact: for the first board (micropython/memory.py).
+    config: replaces keys of each board's. is_exact: for the first board (micropython/memory.py),
+    which then has a large heap.
     """
 
     def __init__(self, described, seed, config=None, is_exact=False):
@@ -78,9 +80,12 @@ class Site:
         self.world.program = IN_WORLD.with_name("browsed.py")
         self.answered = Counter()
         self.boards = [self._board(node, config or {}) for node in described.nodes]
-        self.boards[0].environment["BOARD_EXACT"] = "1" * is_exact
+        if is_exact:
+            self.boards[0].environment["BOARD_EXACT"], self.boards[0].heap = "1", ROOMY_HEAP
         symbols = deployed.build(described, 1).symbols
-        self.watched = [Watched(board, symbols) for board in self.boards]
+        self.watched = [
+            Watched(board, symbols) for board in self.boards if board.heap != ROOMY_HEAP
+        ]
         self._round = 0
         self._log_at = {}
 

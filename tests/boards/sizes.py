@@ -9,11 +9,12 @@ import json
 import re
 import tempfile
 from collections import Counter
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from dataclasses import replace
 from functools import cache
 from itertools import count
 from pathlib import Path
+from statistics import median
 from typing import NamedTuple
 from unittest.mock import patch
 
@@ -29,8 +30,8 @@ from host_tools.ops.deploy.plan import CONFIG
 from host_tools.ops.memory import board_plan
 from host_tools.toolchain import building
 from host_tools.toolchain.firmware import shared_links
-from host_tools.toolchain.firmware.module_names import file_of
 from host_tools.toolchain.memory import activities, costs
+from host_tools.toolchain.memory.costs import COUNTED_NODES
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.mpy.compiler import names_of
 from tests.boards import callers, deployed, pressure, radio
@@ -40,7 +41,6 @@ from tests.boards.clients import section
 from tests.boards.world import Board, World
 
 TOLERANCE = 1024  # of each cost: in some layouts of a heap, a stale pointer keeps so much garbage
-ROOMY_HEAP = "800k"  # The whole API fits no small heap.
 SAMPLES, LASTING = 12, 4  # seconds: of sampling, and for which memory has to stay in use
 CLIENT_ID = 11
 MANY = 4  # of a part, to find the cost of each further one
@@ -78,7 +78,7 @@ PARTS = {
     "job_control": Part("`job_control`", "client schedule", "job_control/controller", False),
     "machine": Part("a state machine", "client", "data/(custom|guarded)", False),
     "members": Part("`members`", "", "app/roster", False),
-    "health": Part("`health`", "client", "health/survey", False),
+    "health": Part("`health`", "client", "health/summaries|survey_start", False),
 }
 STORED = "setting", "reading", "exclusive", "schedule"
 
@@ -194,7 +194,7 @@ def probe(app, parts="", nodes=1, link=WIFI, is_client=False, has_page=False):
             config["entry"], own = built.entry, own[:-1]
             del settings["_page"]
         until = "all parts are used" * (app == "parts")
-        uses = run(described, ROOMY_HEAP, nodes > 1, config, until=until)
+        uses = run(described, pressure.ROOMY_HEAP, nodes > 1, config, until=until)
     use = uses[last]._replace(store=0) if is_client else max(uses.values())
     linked, modules, _ = costs.of_files(firmware, own)
     heap = use.peak - use.store - linked - sum(modules.values())
@@ -247,7 +247,7 @@ def _code_by_source(firmware, symbols):
 def cluster_bytes():
     """How much more heap a leader of five takes than a lone node, apart from its full store."""
     with patch.object(building, "build", _shared_build):
-        return probe("empty", nodes=5).heap - probe("empty").heap
+        return probe("empty", nodes=COUNTED_NODES).heap - probe("empty").heap
 
 
 def measure(counted_percent=None):
@@ -267,8 +267,10 @@ def measure(counted_percent=None):
             counted = percent if counted_percent is None else counted_percent
             return found.heap - found.linked * counted // 100
 
-        heap, store = {"node": [beyond_code(probe("empty", nodes=5)), 0]}, {}
-        roaming = probe("empty", nodes=5, link=BOTH)
+        cluster_of_five = probe("empty", nodes=COUNTED_NODES)
+        heap, store = {"node": [beyond_code(cluster_of_five), 0]}, {}
+        heap["member"] = [(cluster_of_five.heap - bare.heap) // (COUNTED_NODES - 1)] * 2
+        roaming = probe("empty", nodes=COUNTED_NODES, link=BOTH)
         heap["espnow"] = [beyond_code(roaming) - heap["node"][0], 0]
         for name, part in PARTS.items():
             counts = 0, 1, MANY if part.is_repeatable else 1
@@ -305,50 +307,47 @@ async def survey():
 
 
 def allocations():
-    """What each activity of the heap's gate takes beside its code, in the starter with its page."""
+    """What each activity of the heap's gate allocates, in the starter with its page.
+
+    No code leaves the measured heap. Otherwise a stale pointer would add a module now and then.
+    """
     with tempfile.TemporaryDirectory(prefix="raft-sizes-") as name:
-        folder = Path(name)
         # The figures that are being replaced must not influence the link or the run.
         with (
-            patch.object(activities, "of", return_value=activities.Work()) as of,
+            patch.object(activities, "of", return_value=activities.Work()),
             patch.object(costs, "of_parts", return_value=0),
             patch.object(building, "_is_ample", return_value=False),
         ):
-            described = pressure.starter(folder, SURVEYING)
-            code = activities.code_of(firmware := of.call_args.args[0])
+            described = pressure.starter(Path(name), SURVEYING)
             config = {"heap_loan": pressure.planned(described).sure_loan, "room_kb": 3}
             with pressure.running(described, config=config, is_exact=True) as site:
-                peaks = _peaks(site)
-    code["snapshot"] = costs.of_files([firmware.files[file_of("raft.storage.write_out")]], [])[0]
-    return {name: max(0, peak - code[name]) for name, peak in peaks.items()}
+                air = site.world.air  # A repeated request would outlast its measurement.
+                air.lost = air.doubled = air.late = 0
+                return _peaks(site)
 
 
 def _peaks(site):
     """By how much each activity raises the heap of the first board, which leads and has the job."""
     board = site.boards[0]
 
-    def at_rest():
-        """The lowest peak of a second, so that what a board does all the time doesn't count."""
-        site.run(3000 + -site.world.timeline.now % 1000)  # Kept code leaves meanwhile.
-        return min(site.run(1000) or board.memory.most for _ in range(2))
-
-    def once(work, *arguments):
-        before, seen = at_rest(), []
+    def peak(work, *arguments):
+        """Beyond what stays in use afterwards, such as code that it has loaded."""
+        seen = []
         caller = Caller(site.world, lambda: (work(*arguments), callers.sleep(1500)))
         while not caller.is_done:
             site.run(pressure.STEP_MS)
             seen.append(board.memory.most)
-        return before, max(seen)
+        return max(seen) - min(site.run(pressure.STEP_MS) or board.memory.lives for _ in range(8))
 
     def usual(work, *arguments):
-        """Now and then a stale pointer, or the node's own work, adds to either figure."""
-        befores, highest = zip(*(once(work, *arguments) for _ in range(3)), strict=True)
-        return min(highest) - min(befores)
+        """Now and then the node's own work adds to a peak."""
+        site.do(lambda _: site.snapshot(client, board))  # so that none is due meanwhile
+        site.run(3000)
+        return median(peak(work, *arguments) for _ in range(3))
 
     def history():
         """The page's largest request. One for its state would also start a survey."""
-        with suppress(TimeoutError):  # The air loses datagrams.
-            site.browse(board, "history", pressure.JOB)
+        assert "run" in site.browse(board, "history", pressure.JOB)
 
     def restart_run():
         pressure.stop(client, pressure.JOB)
@@ -361,11 +360,10 @@ def _peaks(site):
     site.do(lambda _: pressure.stop(client, pressure.JOB))
     peaks["status"] = usual(site.status, client, board)
     seconds = count(1)  # See SURVEYING.
-    peaks["verdict"] = usual(lambda: client.put("settings/run_s", str(next(seconds))))
+    peaks["survey"] = usual(lambda: client.put("settings/run_s", str(next(seconds))))
     peaks["page"] = usual(history)
-    before = at_rest()
-    site.do(lambda _: site.snapshot(client, board))  # It keeps its heap after its request.
-    peaks["snapshot"] = min(site.run(250) or board.memory.lives for _ in range(3)) - before
+    peaks["snapshot"] = usual(site.snapshot, client, board)
+    assert "Traceback" not in board.log.read_text(), board.log.read_text()
     return peaks
 
 
@@ -387,8 +385,8 @@ def as_toml(measured):
 
 
 def as_table(measured):
-    titles = {"node": "a bare node, as leader of five", "espnow": '`link = "both"`'}
-    titles["watches"] = "serving client boards"
+    titles = {"node": "a bare node, as leader of five", "member": "a node beyond five"}
+    titles |= {"espnow": '`link = "both"`', "watches": "serving client boards"}
     lines = ["| Feature | Code | The first | Each further | Capacity |", "|---|--:|--:|--:|--:|"]
     for name, title in (titles | {name: part.title for name, part in PARTS.items()}).items():
         code = measured["code"].get(name, 0) * (100 + measured["code"]["overhead_percent"]) // 100

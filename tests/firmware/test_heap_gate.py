@@ -23,7 +23,7 @@ def heap(monkeypatch):
     monkeypatch.setattr(heap_gate, "SMALL_HEAP", True)
     monkeypatch.setattr(heap_gate, "free_heap", lambda: MARGIN_BYTES + made.free)
     monkeypatch.setattr(heap_gate, "gc", SimpleNamespace(collect=lambda: None))
-    monkeypatch.setattr(heap_gate, "footprints", [FOOTPRINT] * 6)
+    monkeypatch.setattr(heap_gate, "footprints", [FOOTPRINT] * len(heap_gate.footprints))
     monkeypatch.setattr(heap_gate, "tenants", [])
     monkeypatch.setattr(heap_gate, "_paused", [])
     return made

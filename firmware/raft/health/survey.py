@@ -1,4 +1,4 @@
-"""`node.health()`: requests each member's status, as raftctl does, and applies verdict.py."""
+"""Requests each member's status, as raftctl does, and applies verdict.py. Loaded for that."""
 
 import asyncio
 import json
@@ -17,7 +17,8 @@ from raft.health.summaries import (
     standing,
     summary,
 )
-from raft.heap_gate import VERDICT, optional, take_turn
+from raft.health.survey_start import callers
+from raft.heap_gate import VERDICT, take_turn
 from raft.interpreter import (
     IS_CLIENT,
     MAY_USE_ESPNOW,
@@ -27,34 +28,23 @@ from raft.interpreter import (
     ticks_diff,
     ticks_ms,
 )
-from raft.refusals import Busy
 from raft.requests import NotCommitted
-from raft.wire.client_codec import caller_of
 from raft.wire.messages import BUSY, MAX_NUMBER, OK, STATUS
 from raft.wire.udp import Endpoint
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.wire.client_codec import Caller
 
 ATTEMPTS = 5  # for each member; the first may only fetch its challenge
 WAIT_MS = 500  # for the reply to one of them
 POLL_MS = 20
-SURVEYS = 3  # that are begun, if the heap's gate refuses or evicts each
 DOUBT_AT = 17  # in messages.SHORT_STATUS
 FAR_BEHIND = 64  # entries
 
-# By node. A new caller for each survey would leave an unused channel on every member.
-_callers: dict = {}
-
 
 async def survey(node) -> dict:
-    """See `program.Node.health`."""
-    for _ in range(SURVEYS):
-        try:
-            return await optional(_survey, node)
-        except Busy:
-            pass
-    raise NotCommitted("the heap has no room for a status now")
-
-
-async def _survey(node) -> dict:
+    """Raises Busy if the heap's gate has no room for one of its steps."""
     while not node.core:
         if not SMALL_HEAP:
             requests.require_running(node)
@@ -179,9 +169,7 @@ async def _page(node, member: int, request: bytes):
 
 async def _request(node, member: int, address, request: bytes):
     """address: None for ESP-NOW (board/radio/link.py)."""
-    if node not in _callers:
-        _callers[node] = caller_of(node)
-    caller, number = _callers[node], draw(2, MAX_NUMBER)
+    caller, number = _caller(node), draw(2, MAX_NUMBER)
     if MAY_USE_ESPNOW and not address:
         endpoint = node.endpoint.open_caller(member)
     else:
@@ -208,6 +196,14 @@ async def _request(node, member: int, address, request: bytes):
     finally:
         endpoint.close()
     return fault
+
+
+def _caller(node: object) -> "Caller":
+    if node not in callers:
+        from raft.wire.client_codec import caller_of
+
+        callers[node] = caller_of(node)
+    return callers[node]
 
 
 def _fault_in(short_status: bytes) -> str:

@@ -16,7 +16,7 @@ from host_tools.toolchain.analysis.description import Description
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.memory import costs, records
-from host_tools.toolchain.memory.plan import CLIENTS_ROW, PAGE_ROW, Plan, min_room_kb
+from host_tools.toolchain.memory.plan import CLIENTS_ROW, MEMBERS_ROW, PAGE_ROW, Plan, min_room_kb
 
 
 def assumed_kind(described: Cluster, member: Member, is_flashing: bool = False) -> Board:
@@ -47,6 +47,9 @@ def of(described: Cluster, member: Member, built: Built) -> Plan:
     if any(not client.sleeps for client in described.clients.values()):
         watches = costs.of_parts("heap", {"watches": 1})
         plan = replace(plan, modules={**plan.modules, CLIENTS_ROW: watches})
+    if further := max(0, len(described.nodes) - costs.COUNTED_NODES):
+        members = costs.of_parts("heap", {"member": further})
+        plan = replace(plan, modules={**plan.modules, MEMBERS_ROW: members})
     return replace(plan, min_kb=max(plan.min_kb, min_room_kb(own_records(described))))
 
 

@@ -55,7 +55,7 @@ PARTS = {
     "output": Part("board.app.guard", "value on off rested", "", "level"),
     "machine": Part("raft.app.data.custom", "local", "command query", "payload wait"),
     "members": Part("raft.app.roster", "", "", ""),
-    "health": Part("raft.health.survey", "", "", ""),
+    "health": Part("raft.health.survey_start", "", "", ""),
     "client": Part(
         "raft.app.data.client", "watch after timeout_ms",
         "get put delete cas add lock unlock query command",

@@ -69,7 +69,7 @@ READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.app.data.opening", DRIVER, "raft.remote.connection",
     "raft.remote.cache", "raft.state.expiry", "raft.node.server.vetoes", "raft.health.survey",
     "board.memory.no_bluetooth", "raft.app.data.guarded", "raft.node.report.machine_fields",
-    "raft.app.data.contract", "raft.state.json_text",
+    "raft.app.data.contract", "raft.state.json_text", "raft.health.survey_start",
 )  # fmt: skip
 MISTAKES = "raft.app.mistakes"  # The linker makes this on-demand module of some of those texts.
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
@@ -176,6 +176,7 @@ def heads(features: Features | None, board: Target) -> dict[str, list[str]]:
             found[NODE].append(COUNTERS)
         modules = [PARTS[part].module for part in features.parts]
         modules += ["board.app.outputs"] * ("output" in features.parts)
+        modules += ["raft.health.summaries"] * ("health" in features.parts)
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof

@@ -5,12 +5,13 @@ by costs.toml. Its modules leave the heap one after the other, so only the longe
 imports counts. All sizes are in bytes.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from host_tools.config.target import Target
 from host_tools.raftlib import limits
-from host_tools.toolchain.firmware.linked_firmware import Firmware
+from host_tools.toolchain.firmware.linked_firmware import COUNTERS, Firmware
 from host_tools.toolchain.firmware.module_names import file_of
 from host_tools.toolchain.memory import costs
 
@@ -23,9 +24,11 @@ OPTIONAL = {
     "watch": ("raft.node.server.watchers",),
     "logs": ("board.logs",),
     "verdict": ("raft.health.verdict", "raft.node.report.status"),
+    "survey": ("raft.health.survey",),
     "page": ("raft.app.job_control.controller", "raft.app.job_control.commands"),
 }
-AFTER_RUNS = "verdict", "page"  # These may have to wait, since any other board can give them too.
+# These may have to wait for the end of a run, since any other board can give them too.
+AFTER_RUNS = "verdict", "survey", "page"
 # A resumed run and a snapshot's state keep their heap while other work goes on. A takeover is the
 # start or the end of a run. Every module that no activity reaches is a part of `upkeep`.
 NECESSARY = {
@@ -59,17 +62,21 @@ class Work:
         Optional work may have to wait for the end of a snapshot, and a slice of that for the end of
         a takeover. What tools need has room beside resumed runs, which may last for hours.
         """
-        size = {name: self.footprints.get(name, 0) for name in (*NECESSARY, *OPTIONAL, "upkeep")}
-        at_once = size["run"] + size["snapshot"] + max(size["takeover"], size["upkeep"])
-        admitted = max(
-            size["run"] + size["snapshot"] + size["slice"],
-            *(size[name] + size["run"] * (name not in AFTER_RUNS) for name in OPTIONAL),
-        )
+        size, code = Counter(self.footprints), Counter(self.code)
         margin: int = limits.MARGIN_BYTES
-        return max(at_once + LAST_MARGIN_BYTES, admitted + margin)
+        lasting = size["run"] + size["snapshot"]
+        # A tool's request asks the gate before it allocates. The others ask again in mid-course.
+        for_tools = OPTIONAL.keys() - AFTER_RUNS
+        return size["counters"] + max(
+            lasting + max(size["takeover"], size["upkeep"]) + LAST_MARGIN_BYTES,
+            lasting + size["slice"] + margin,
+            *(size["run"] + code[name] + margin for name in for_tools),
+            *(size["run"] + size[name] + LAST_MARGIN_BYTES for name in for_tools),
+            *(size[name] + margin for name in AFTER_RUNS),
+        )
 
     def for_gate(self) -> list[int]:
-        """An activity asks the gate just before it loads code, so it has allocated the rest."""
+        """An activity asks the gate for its code, just before it loads that."""
         return [self.code.get(name, 0) for name in (*OPTIONAL, "slice")]
 
 
@@ -84,8 +91,9 @@ def of(
     schedules = counts.get("schedule", 0)
     # How many of each may be under way together. They share their code.
     at_once = dict.fromkeys(("status", "logs", "upkeep"), 1)
-    at_once |= dict.fromkeys(("watch", "snapshot", "slice"), int(not board.is_client))
-    at_once |= {"verdict": min(1, counts.get("health", 0)), "page": int(board.has_page)}
+    at_once |= dict.fromkeys(("watch", "snapshot", "slice", "counters"), int(not board.is_client))
+    at_once |= dict.fromkeys(("verdict", "survey"), min(1, counts.get("health", 0)))
+    at_once |= {"page": int(board.has_page)}
     at_once |= {"run": schedules * resumes, "takeover": min(1, schedules)}
     # The other activities allocate no more than any read does, or can give it up at once.
     allocated = dict.fromkeys(at_once, 0) | costs.MEASURED["work"]
@@ -112,9 +120,12 @@ def code_of(firmware: Firmware) -> dict[str, int]:
         return max((chain(module, above) for module in modules), default=0)
 
     upkeep = longest(firmware.imports.keys() - named - apart)
-    return {name: longest(modules) for name, modules in starts.items()} | {"upkeep": upkeep}
+    code = {name: longest(modules) for name, modules in starts.items()}
+    # Any client may use a counter or a lock. That code then stays, also if the app has neither.
+    return code | {"upkeep": upkeep, "counters": _size(firmware, COUNTERS)}
 
 
 def _size(firmware: Firmware, module: str) -> int:
-    files = [firmware.files[file_of(module)]] if module in firmware.imports else []
-    return costs.of_files(files, [])[0]
+    """0 if the link lacks that module, or has merged it into another."""
+    data = firmware.files.get(file_of(module))
+    return costs.of_files([data] if data else [], [])[0]

@@ -35,7 +35,7 @@ BURST_BYTES = 1_000  # It gives up this much more only if the app doesn't fit ot
 MIN_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB
 FLASH_KB = 32  # for long values; a node takes less if its partition can't hold that
 NAMES_ROW, PAGE_ROW = "table of names", "server of the page"
-CLIENTS_ROW = "watches of client boards"
+CLIENTS_ROW, MEMBERS_ROW = "watches of client boards", "nodes beyond five"
 
 
 @dataclass(frozen=True)

@@ -41,9 +41,9 @@ LOOK_MS = 250  # between two collections to find out what lives, unless the heap
 FINAL_LOOK_MS = 1000  # the same, once it can't grow any more
 # Those collections take a third of the interpreter's time, and a real board doesn't have them.
 IS_MEASURED = not os.getenv("BOARD_UNMEASURED")
-# To measure activities: `most` is then that of the present second, at every look. The node sees at
-# most SHORT_FREE bytes free, so it unloads code as early as in a short heap.
-IS_EXACT, SHORT_FREE = bool(os.getenv("BOARD_EXACT")), 9000
+# To measure what activities allocate: `most` is then that of the present second, at every look, and
+# no code leaves the heap (power_on.py).
+IS_EXACT = bool(os.getenv("BOARD_EXACT"))
 # A chip takes more of its heap than this interpreter does for the same program.
 BALLAST = int(os.getenv("BOARD_BALLAST") or 0)
 
@@ -100,11 +100,6 @@ class Memory:
         if time.ticks_ms() // 1000 != self._looked // 1000:
             self.most = 0
         self._measure()
-
-    def shown(self):
-        """As `gc.mem_alloc`."""
-        is_short = IS_EXACT and self._has_joined
-        return max(self.used(), self.heap - SHORT_FREE) if is_short else self.used()
 
     def hold(self, size):
         """Take that much of the radio's memory. Returns a list, whose first item says how long."""

@@ -41,7 +41,7 @@ from host_tools.virtual.hardware.os_module import Uname  # noqa: E402
 from host_tools.virtual.hardware.radio import LEFT  # noqa: E402
 from tests.boards.micropython import romfs, small_aes, sockets  # noqa: E402
 from tests.boards.micropython.chip import REASON, WIFI, chip, start_anew  # noqa: E402
-from tests.boards.micropython.memory import Memory  # noqa: E402
+from tests.boards.micropython.memory import IS_EXACT, Memory  # noqa: E402
 from tests.boards.micropython.module import Module  # noqa: E402
 
 if os.getenv("BOARD_ESPNOW"):  # a UDP port. Only then, for it takes memory of the interpreter.
@@ -388,23 +388,25 @@ def know_names():
 
 def have_memory(file):
     """From now on it is that of a board, for its heap and its radio."""
-    load = builtins.__import__
+    load, loaded = builtins.__import__, {}
     memory = sockets.memory = chip.memory = Memory(file)
-    sys.modules["gc"] = Module(gc, mem_alloc=memory.shown, mem_free=memory.free)  # type: ignore[assignment]
+    sys.modules["gc"] = Module(gc, mem_alloc=memory.used, mem_free=memory.free)  # type: ignore[assignment]
 
     def load_and_look(name, globals=None, locals=None, names=None, level=0):
         if level:  # MicroPython would start from this module; only asyncio has such imports
             name = ("asyncio." + name).rstrip(".")
         if name == NODE and NODE not in sys.modules and LOAD_S:
             time.sleep(LOAD_S)
-        if name.startswith("apps.") and not SHOWS_LOADS:
+        if name.startswith("apps.") and not (SHOWS_LOADS or IS_EXACT):
             builtins.__import__ = load  # an app's relative imports need the real one
         # The unix port's Ctrl-C jumps out of C code. Out of the loading of a name, it leaves the
         # table of names locked, and the REPL hangs. A board is interrupted between bytecodes.
         holds = name.split(".")[0] in FIRMWARE and not system.hold_signals()
         try:
             is_shown = SHOWS_LOADS and "." in name and name not in sys.modules
-            module = load(name, globals, locals, names)
+            module = loaded.get(name) or load(name, globals, locals, names)
+            if IS_EXACT and names:
+                loaded[name] = module
             if is_shown:
                 gc.collect()
                 print("loaded", name, "leaving", memory.heap - memory.used())

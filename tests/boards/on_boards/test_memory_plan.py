@@ -50,7 +50,6 @@ def test_the_costs_are_up_to_date():
     for table, figures in measured.items():
         for name, figure in figures.items():
             tolerance = 3 if name == "overhead_percent" else sizes.TOLERANCE
-            tolerance *= 2 if table == "work" else 1  # A peak varies with stale pointers.
             stored = pytest.approx(costs.MEASURED[table][name], abs=tolerance)
             assert figure == stored, f"{table}.{name} has changed: run `make sizes`"
 

@@ -39,8 +39,22 @@ def test_each_module_of_the_starter_is_resident_or_belongs_to_an_activity(tmp_pa
         ({"takeover": 9000, "snapshot": 500, "status": 1000}, 12_500 + LAST_MARGIN_BYTES),
         ({"status": 4000, "watch": 3000}, 7000 + limits.MARGIN_BYTES),
         ({"status": 1000, "page": 6000}, 6000 + limits.MARGIN_BYTES),
+        ({"status": 4000, "counters": 1200}, 8200 + limits.MARGIN_BYTES),
     ],
-    ids=["a takeover beside a snapshot", "a status beside the run", "the page after the run"],
-)
+    ids=[
+        "a takeover beside a snapshot", "a status beside the run", "the page after the run",
+        "a client's counter stays",
+    ],
+)  # fmt: skip
 def test_the_largest_combination_is_set_aside(footprints, set_aside):
-    assert Work({"run": 3000, **footprints}).set_aside == set_aside
+    footprints = {"run": 3000, **footprints}
+
+    assert Work(footprints, footprints).set_aside == set_aside
+
+
+def test_what_a_status_allocates_may_use_the_margin_only_down_to_the_last_one():
+    def set_aside(allocated):
+        return Work({"status": 3000 + allocated}, {"status": 3000}).set_aside
+
+    assert set_aside(2000) == 3000 + limits.MARGIN_BYTES
+    assert set_aside(4000) == 7000 + LAST_MARGIN_BYTES
