@@ -207,3 +207,24 @@ def test_the_outcome_is_true_while_room_comes_and_goes(tmp_path, released, is_ol
         task.cancel()
 
         assert set(outcomes.values()) == {True, False} and (is_old or len(outcomes) == 100)
+
+
+def test_a_leader_logs_its_apps_long_value_without_a_copy_in_its_own_step(tmp_path):
+    """A heap without a hole for that copy would end the node, and not only the app's write."""
+    app = """
+    @node.leader_only
+    async def write():
+        log, restamped = node.core.log, node.core.log.restamped
+        log.restamped = lambda data, now: check(data, restamped(data, now))
+        await node.client().put(b"long", bytes(range(250)) * 4)
+        print("read back", await node.client().get(b"long") == bytes(range(250)) * 4)
+
+    def check(data, stamped):
+        if len(data) > 1000:
+            print("in place", stamped is data)
+        return stamped
+    """
+    with running(tmp_path, app) as scene:
+        until(scene, lambda: said(scene, "read back True"))
+
+        assert said(scene, "in place True") and not said(scene, "in place False")

@@ -50,11 +50,7 @@ class Forwarding:
             if kind == COMMAND and log.may_repeat(data):
                 if not log.holds_copy(data, self.core.commit):
                     try:
-                        data = log.restamped(data, leading.cluster_time.now())
-                    except MemoryError:  # No hole fits the copy of a long one. Nothing has changed.
-                        continue
-                    try:
-                        leading.propose(COMMAND, data)
+                        leading.propose(COMMAND, log.restamped(data, leading.cluster_time.now()))
                         leading.notices.streak = 0  # The sender waits for the commit's notice.
                     except Refused:
                         pass  # Its client will repeat it.

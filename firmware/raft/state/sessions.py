@@ -96,7 +96,7 @@ def restamped(data, stamp):
 
     Its time may have stood still meanwhile, and must not leap by the old stamp.
     """
-    if type(data) is memoryview:  # a long one, in its datagram
+    if type(data) is memoryview:  # a long one, in its datagram or from the node's own app
         struct.pack_into("<I", data, 0, stamp)
         return data
     return struct.pack("<I", stamp) + memoryview(data)[STAMP_BYTES:]

@@ -110,16 +110,3 @@ def test_a_step_for_a_program_that_fails_is_the_nodes_failure() -> None:
         assert failure_of_serving(node, come) is error
         (crash,) = told.crashes()
         assert crash == "crash error=%s task=program" % repr(error).replace(" ", "_")
-
-
-def test_a_leader_whose_heap_has_no_hole_for_a_command_takes_its_repetition() -> None:
-    node = settled_leader()
-    log, last = node.core.log, node.core.log.last
-
-    log.restamped = raising(MemoryError())
-    node.core.submit(logged(1))
-    assert log.last == last
-
-    del log.restamped
-    node.core.submit(logged(1))
-    assert log.last == last + 1

@@ -16,6 +16,7 @@ from raft import requests
 from raft.interpreter import IS_CLIENT, MAY_DECLARE, SMALL_HEAP, sleep_ms, ticks_diff, ticks_ms
 from raft.refusals import Refused
 from raft.requests import NotCommitted, Unknown
+from raft.state.blobs import SHORT_COMMAND
 from raft.state.machines import EXPIRING
 from raft.state.records import BROKEN
 from raft.state.sessions import (
@@ -222,7 +223,7 @@ class Client:
                     elif data:
                         # The leader drops it without a reply. Under the same number, either the
                         # command or this is applied, so the result tells what has happened.
-                        data = data[: STAMP_BYTES + HEADER_BYTES] + NO_EFFECT
+                        data = bytes(data[: STAMP_BYTES + HEADER_BYTES]) + NO_EFFECT
                     else:
                         raise NotCommitted(FULL)
                     node.do(node.core.submit, data)
@@ -277,4 +278,8 @@ class Client:
             await renew(self, began)
         self.number += 1  # never used again: a copy may still be on its way
         self.in_doubt = True
-        return entry(0, command(self.session, self.number, b"")) + payload
+        head = entry(0, command(self.session, self.number, b""))
+        if SMALL_HEAP and self.node.store.blobs and len(head) + len(payload) > SHORT_COMMAND:
+            # A leader stamps a view in place. Its own step then needs no large piece of heap.
+            return memoryview(bytearray(head) + payload)
+        return head + payload
