@@ -123,7 +123,7 @@ def test_a_board_without_its_app_is_checked_by_its_recorded_levels(tmp_path, mar
     "options, status, is_named",
     [
         ("max_on_s=9", {"outputs": [PUMP]}, True),
-        ("max_on_s=9", {}, True),
+        ("max_on_s=9", {}, False),  # a busy board
         ("max_on_s=9", {"outputs": [PUMP], "stops": [26]}, False),
         ("max_on_s=9, stop_on_overrun=False", {"outputs": [PUMP]}, False),
         ("min_off_s=9", {"outputs": [PUMP]}, False),

@@ -93,8 +93,8 @@ def _running(
 
 
 def _with_stops(described: Cluster, board: Board, status: Status) -> Board:
-    """An output that the board has already is taken to lack the stop, unless its status says so."""
-    if not board.new or board.old == frozenset():
+    """Only a status that lists the board's outputs shows which of them lack the stop so far."""
+    if not (board.new and status.outputs):
         return board
     app = board_plan.declared(described, described.everyone[board.id])
     pins = {
