@@ -62,7 +62,7 @@ ON_DEMAND = (
     "raft.app.schedules.declare raft.app.schedules.due raft.app.schedules.history "
     "raft.app.schedules.leads raft.app.schedules.losses raft.app.schedules.recorder "
     "raft.app.schedules.replay raft.app.schedules.rests raft.app.schedules.slack "
-    "raft.app.schedules.transitions "
+    "raft.app.schedules.takeover raft.app.schedules.transitions "
     "raft.app.settings.entry raft.app.settings.form raft.app.settings.new_reading "
     "raft.app.settings.publish raft.app.settings.reading_form raft.app.settings.sensors "
     "raft.app.settings.stale "

@@ -9,7 +9,7 @@ from raft.app.locks.job import GiveWay
 from raft.app.locks.locking import LockLost
 from raft.app.schedules.ledger import ALL_DONE_S
 from raft.app.schedules.losses import SHORT
-from raft.app.schedules.replay import replay_of
+from raft.app.schedules.takeover import replay_of
 from tests.firmware.locks.bench import FULL, Output, assert_has, having
 from tests.firmware.schedules.bench import leading, run_of
 

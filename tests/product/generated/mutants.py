@@ -1,7 +1,7 @@
-REPLAY = "raft.app.schedules.replay"
+REPLAY, TAKEOVER = "raft.app.schedules.replay", "raft.app.schedules.takeover"
 _NO_PLACE = (
-    (REPLAY, "if not (place and", "if not (False and"),
-    (REPLAY, "run.slept_ms - place[4] > 1000 * run.taking.ttl_s", "run.done_s >= ALL_DONE_S"),
+    (TAKEOVER, "if not (place and", "if not (False and"),
+    (TAKEOVER, "run.slept_ms - place[4] > 1000 * run.taking.ttl_s", "run.done_s >= ALL_DONE_S"),
 )
 _OVERRUN_IS_FORGOTTEN = "raft.app.schedules.run", "if taking.is_abandoned:", "if False:"
 

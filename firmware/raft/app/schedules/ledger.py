@@ -23,6 +23,7 @@ NO_PLACE = 1, 0, 0, 0, 0, 0
 NO_TALLY = 2, 0, 0, 0, 0, 0, 0
 # As `booked_s`: the run must not be resumed. Any version would skip all of it.
 ALL_DONE_S = 100_000_000
+OVERLAP = "its sleeps overlap"  # the reason for that
 FOREIGN = 1  # No cluster has this epoch.
 
 # The fields of the memory

@@ -8,9 +8,7 @@ A run that has lost over half of a step falls short. The rounds of a loop count 
 are sleeps in a row with the same outputs, which are equally long, or all short.
 """
 
-from raft.app.schedules.ledger import AGAIN_PREFIX, ALL_DONE_S, NO_TALLY, TALLY_SIZE
 from raft.app.schedules.run import PLANNED_S
-from raft.state.padded import fields_in, padded
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -18,24 +16,6 @@ if TYPE_CHECKING:
 
 SHORT = "a takeover may have cost most of a step"
 NOTICE_MS = 1000  # beside `proof_s`, within which a board gives way
-
-
-async def count_takeover(run: "ResumableRun", step_start_ms: int) -> None:
-    """Give the run its tally, and store that. step_start_ms: the recorded step's progress."""
-    if run.done_s >= ALL_DONE_S:
-        return
-    key, ttl_ms = AGAIN_PREFIX + run.job.key, 1000 * run.taking.ttl_s
-    value = await run.job.stored(key, False)
-    tally = fields_in(value, NO_TALLY)
-    if tally and tally[1] == run.number:
-        _, _, run.counted_ms, run.lost_ms, run.judged_ms, is_short, run.lacking = tally
-        if is_short:
-            run.fall_short("a step fell short on an earlier board")
-    elif fields_in(value, (1, 0)) == [1, run.number]:  # Takeover 1 doesn't say what it has cost.
-        run.lost_ms = ttl_ms
-    run.lost_ms += max(0, run.slept_ms - max(run.slept_ms - ttl_ms, step_start_ms, run.counted_ms))
-    run.counted_ms = run.slept_ms
-    await run.job.try_put(key, padded(run.tally(), TALLY_SIZE))  # If this fails, `book` repeats it.
 
 
 class Losses:

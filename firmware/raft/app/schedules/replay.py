@@ -7,32 +7,16 @@ leaves. If the booking reaches past the step, later steps are shortened by the r
 leads.py says in which order the outputs go on again, and losses.py whether the run can be done.
 """
 
-from raft.app.schedules.ledger import ALL_DONE_S, NO_PLACE, PLACE_PREFIX
-from raft.app.schedules.losses import SHORT, Losses, count_takeover
+from raft.app.schedules.ledger import OVERLAP
+from raft.app.schedules.losses import SHORT, Losses
 from raft.app.schedules.run import REPLAYING, RUNNING
 from raft.loader import keep
-from raft.state.padded import fields_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Any
 
 OUTSIDE = "a resumed run waits outside run.sleep()"
-OVERLAP = "its sleeps overlap"
-
-
-async def replay_of(run) -> "Replay":
-    """Cuts the run if the store can't tell its place."""
-    keep(__name__)  # Otherwise each resumed run would have its own copy of this code.
-    place: "list | tuple | None" = fields_in(
-        await run.job.stored(PLACE_PREFIX + run.job.key, False), NO_PLACE
-    )
-    if not (place and place[1] == run.number and place[4] - place[5] <= run.slept_ms):
-        place = NO_PLACE  # before the first step
-    if run.slept_ms - place[4] > 1000 * run.taking.ttl_s:
-        run.cut(OVERLAP if run.done_s >= ALL_DONE_S else "its place wasn't recorded")
-    await count_takeover(run, place[4] - place[5])
-    return Replay(run, place)
 
 
 class NoLeads:
@@ -55,6 +39,7 @@ class Replay:
     _has_begun = False  # whether the function has slept since it last switched an output on
 
     def __init__(self, run, place) -> None:
+        keep(__name__)  # Otherwise each resumed run would have its own copy of this code.
         self._run = run
         _, _, self._step, self._trail, end_ms, self._length_ms = place
         self._skip_ms = run.slept_ms - end_ms  # beyond the recorded step; if negative, its rest

@@ -50,7 +50,7 @@ async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record
     view, timing = schedule.view, schedule.timing
     run = schedule.run_type(schedule, record, (schedule.shared or schedule.job).taking)
     if run.done_s:
-        from raft.app.schedules.replay import replay_of
+        from raft.app.schedules.takeover import replay_of
 
         run.replay = await replay_of(run)
     is_stored = await schedule.store_record(value, record)
