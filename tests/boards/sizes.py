@@ -311,19 +311,19 @@ def allocations():
 
     No code leaves the measured heap. Otherwise a stale pointer would add a module now and then.
     """
-    with tempfile.TemporaryDirectory(prefix="raft-sizes-") as name:
+    with (
+        tempfile.TemporaryDirectory(prefix="raft-sizes-") as name,
         # The figures that are being replaced must not influence the link or the run.
-        with (
-            patch.object(activities, "of", return_value=activities.Work()),
-            patch.object(costs, "of_parts", return_value=0),
-            patch.object(building, "_is_ample", return_value=False),
-        ):
-            described = pressure.starter(Path(name), SURVEYING)
-            config = {"heap_loan": pressure.planned(described).sure_loan, "room_kb": 3}
-            with pressure.running(described, config=config, is_exact=True) as site:
-                air = site.world.air  # A repeated request would outlast its measurement.
-                air.lost = air.doubled = air.late = 0
-                return _peaks(site)
+        patch.object(activities, "of", return_value=activities.Work()),
+        patch.object(costs, "of_parts", return_value=0),
+        patch.object(building, "_is_ample", return_value=False),
+    ):
+        described = pressure.starter(Path(name), SURVEYING)
+        config = {"heap_loan": pressure.planned(described).sure_loan, "room_kb": 3}
+        with pressure.running(described, config=config, is_exact=True) as site:
+            air = site.world.air  # A repeated request would outlast its measurement.
+            air.lost = air.doubled = air.late = 0
+            return _peaks(site)
 
 
 def _peaks(site):

@@ -17,6 +17,7 @@ from host_tools.toolchain.memory import costs
 
 # Necessary work leaves this much of limits.MARGIN_BYTES free. Small holes took 3.5 KB on a chip.
 LAST_MARGIN_BYTES = 4608
+SESSION_BYTES = 56  # three blocks for what state/sessions.py knows of one, and its slot in a dict
 
 # The modules at which each activity starts. These are in the order of the gate's `footprints`.
 OPTIONAL = {
@@ -67,7 +68,8 @@ class Work:
         lasting = size["run"] + size["snapshot"]
         # A tool's request asks the gate before it allocates. The others ask again in mid-course.
         for_tools = OPTIONAL.keys() - AFTER_RUNS
-        return size["counters"] + max(
+        left_by_clients = size["sessions"] + size["counters"]
+        return left_by_clients + max(
             lasting + max(size["takeover"], size["upkeep"]) + LAST_MARGIN_BYTES,
             lasting + size["slice"] + margin,
             *(size["run"] + code[name] + margin for name in for_tools),
@@ -76,8 +78,13 @@ class Work:
         )
 
     def for_gate(self) -> list[int]:
-        """An activity asks the gate for its code, just before it loads that."""
-        return [self.code.get(name, 0) for name in (*OPTIONAL, "slice")]
+        """An activity asks the gate for its code, just before it loads that.
+
+        A survey asks for all that it will need. It would otherwise hold heap while it waits in vain
+        for its verdict's turn.
+        """
+        asked = {**self.code, "survey": self.footprints.get("survey", 0)}
+        return [asked.get(name, 0) for name in (*OPTIONAL, "slice")]
 
 
 def of(
@@ -88,19 +95,19 @@ def of(
     marks_steps: bool = False,
 ) -> Work:
     """counts: of the parts that the app uses. marks_steps: it may pass `repeat` to `run.sleep`."""
-    schedules = counts.get("schedule", 0)
+    schedules, is_node = counts.get("schedule", 0), int(not board.is_client)
     # How many of each may be under way together. They share their code.
     at_once = dict.fromkeys(("status", "logs", "upkeep"), 1)
-    at_once |= dict.fromkeys(("watch", "snapshot", "slice", "counters"), int(not board.is_client))
+    at_once |= dict.fromkeys(("watch", "snapshot", "slice", "counters"), is_node)
     at_once |= dict.fromkeys(("verdict", "survey"), min(1, counts.get("health", 0)))
-    at_once |= {"page": int(board.has_page)}
+    at_once |= {"page": int(board.has_page), "sessions": limits.SMALL_SESSIONS * is_node}
     at_once |= {"run": schedules * resumes, "takeover": min(1, schedules)}
     # The other activities allocate no more than any read does, or can give it up at once.
-    allocated = dict.fromkeys(at_once, 0) | costs.MEASURED["work"]
+    allocated = dict.fromkeys(at_once, 0) | costs.MEASURED["work"] | {"sessions": SESSION_BYTES}
     code = code_of(firmware)
     if marks_steps or counts.get("output", 0) > 1:
         code["run"] += _size(firmware, LEADS)
-    code = {name: n and code[name] for name, n in at_once.items()}
+    code = {name: n and code.get(name, 0) for name, n in at_once.items()}
     return Work({name: code[name] + n * allocated[name] for name, n in at_once.items()}, code)
 
 

@@ -14,7 +14,7 @@ from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.outcome import Heap
-from host_tools.ops.memory import capacity
+from host_tools.ops.memory import board_plan, capacity
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import building
 from host_tools.toolchain.memory import costs
@@ -63,6 +63,14 @@ def test_the_starters_plan_holds_beside_a_full_store(tmp_path):
 
     for planned, use in sizes.compare(described):
         assert planned.reserve - ERROR <= use.size - use.peak
+
+
+def test_each_node_beyond_five_takes_heap_from_the_store_or_the_radio(tmp_path):
+    def free(nodes):
+        described = deployed.cluster(tmp_path, nodes, {})
+        return board_plan.of(described, described.nodes[1], deployed.build(described, 1)).free
+
+    assert free(3) == free(5) == free(9) + 4 * costs.MEASURED["heap"]["member"][1] > free(9)
 
 
 def checked(file):

@@ -456,7 +456,7 @@ class Service:
     def _order_steps(self, request: Request, order: bytes) -> "Iterator":
         """A change of members loads more code than any other request, so a board gives it a turn.
 
-        These steps are resident: a paused function of admin.py would keep the gate from evicting it.
+        These steps are resident, since the gate can't evict the code of a paused function.
         """
         if self._accept_order(request):
             if WAKES_LATE:
