@@ -12,7 +12,7 @@ from tests.boards.pressure import ACTIVITIES
 
 pytestmark = pytest.mark.slow
 
-OPTIONAL = [*activities.OPTIONAL, "export"]
+OPTIONAL = [name for name in ACTIVITIES if name not in ("write", "snapshot")]
 PATIENCE_MS = 90_000
 
 
