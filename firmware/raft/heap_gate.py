@@ -42,7 +42,7 @@ _paused: "list[list]" = []  # Each holds the steps of optional work that is betw
 
 
 def admits(activity: int) -> bool:
-    """Whether the heap has room for that optional activity, if need be in place of tenants."""
+    """Whether the heap has room for that optional activity, if need be in place of caches."""
     return make_room(footprints[activity], False)
 
 
@@ -69,7 +69,7 @@ def make_room(size: int = 0, is_necessary: bool = True) -> bool:
         unload_now()  # Otherwise all the code of one tick would be in the heap together.
     if free >= size:
         return True
-    evictors = tenants + [_evict_paused, evict_kept] * is_necessary
+    evictors = tenants + [_evict_paused] * is_necessary + [evict_kept]
     while True:
         gc.collect()
         if free_heap() >= size:

@@ -72,13 +72,14 @@ def test_necessary_work_evicts_a_paused_request_and_its_client_gets_busy(heap):
     assert not heap_gate._paused
 
 
-def test_optional_work_never_evicts_other_work_so_each_gets_to_its_end(heap, monkeypatch):
+def test_optional_work_evicts_kept_code_but_no_other_work(heap, monkeypatch):
+    """So each request gets to its end, and one snapshot after another keeps none out."""
     monkeypatch.setattr(loader, "_kept", {"raft.storage.write_out": 0})
     steps = paused()
 
     assert not admits(STATUS)
 
-    assert list(steps) == [1, 2] and loader._kept
+    assert list(steps) == [1, 2] and not loader._kept
 
 
 def test_kept_code_is_the_last_to_go_and_shared_code_stays(heap, monkeypatch):

@@ -60,8 +60,8 @@ class Work:
     def set_aside(self) -> int:
         """The heap that has to be free beside a full store.
 
-        Optional work may have to wait for the end of a snapshot, and a slice of that for the end of
-        a takeover. What tools need has room beside resumed runs, which may last for hours.
+        A snapshot's slice may have to wait for the end of a takeover. What tools need has room
+        beside resumed runs, which may last for hours, and the rest beside a snapshot.
         """
         size, code = Counter(self.footprints), Counter(self.code)
         margin: int = limits.MARGIN_BYTES
@@ -74,7 +74,7 @@ class Work:
             lasting + size["slice"] + margin,
             *(size["run"] + code[name] + margin for name in for_tools),
             *(size["run"] + size[name] + LAST_MARGIN_BYTES for name in for_tools),
-            *(size[name] + margin for name in AFTER_RUNS),
+            *(size["snapshot"] + size[name] + margin for name in AFTER_RUNS),
         )
 
     def for_gate(self) -> list[int]:

@@ -38,7 +38,7 @@ def test_each_module_of_the_starter_is_resident_or_belongs_to_an_activity(tmp_pa
     [
         ({"takeover": 9000, "snapshot": 500, "status": 1000}, 12_500 + LAST_MARGIN_BYTES),
         ({"status": 4000, "watch": 3000}, 7000 + limits.MARGIN_BYTES),
-        ({"status": 1000, "page": 6000}, 6000 + limits.MARGIN_BYTES),
+        ({"status": 1000, "page": 6000, "snapshot": 500}, 6500 + limits.MARGIN_BYTES),
         ({"status": 4000, "counters": 1200}, 8200 + limits.MARGIN_BYTES),
     ],
     ids=[
