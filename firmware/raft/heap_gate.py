@@ -47,10 +47,16 @@ def admits(activity: int) -> bool:
 
 
 async def take_turn(activity: int) -> None:
-    """Wait until `admits` does. Raises Busy after TRIES."""
+    """Wait until `admits` does. Raises Busy after TRIES.
+
+    Each refusal has evicted all tenants in vain, so it asks again only when other work has ended.
+    """
+    refused_at = None  # so many free bytes
     for _ in range(TRIES):
-        if admits(activity):
-            return
+        if refused_at is None or collected_heap() > refused_at:
+            if admits(activity):
+                return
+            refused_at = free_heap()
         await sleep_ms(RETRY_MS)
     raise Busy
 

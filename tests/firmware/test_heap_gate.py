@@ -1,5 +1,6 @@
 """Who gets the free part of a small heap, and who has to give it up."""
 
+import asyncio
 from types import SimpleNamespace
 
 import pytest
@@ -89,6 +90,20 @@ def test_kept_code_is_the_last_to_go_and_shared_code_stays(heap, monkeypatch):
 
     assert make_room(1000) and len(loader._kept) == 2
     assert not make_room(1001) and list(loader._kept) == [shared]
+
+
+def test_a_task_that_waits_for_its_turn_evicts_again_only_when_heap_was_freed(heap, monkeypatch):
+    frees = iter([0, 0, 0, 1000, 1000, FOOTPRINT])
+
+    async def sleep_ms(ms):
+        heap.free = next(frees)
+
+    monkeypatch.setattr(heap_gate, "sleep_ms", sleep_ms)
+    heap_gate.tenants.append(lambda: heap.evicted.append(heap.free))
+
+    asyncio.run(heap_gate.take_turn(STATUS))
+
+    assert heap.evicted == [0, 1000] and heap.free == FOOTPRINT
 
 
 def test_work_that_is_closed_runs_its_cleanup_and_leaves_the_gate(heap):
