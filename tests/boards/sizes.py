@@ -30,6 +30,7 @@ from host_tools.ops.deploy.plan import CONFIG
 from host_tools.ops.memory import board_plan
 from host_tools.toolchain import building
 from host_tools.toolchain.firmware import shared_links
+from host_tools.toolchain.firmware.module_names import flat
 from host_tools.toolchain.memory import activities, costs
 from host_tools.toolchain.memory.costs import COUNTED_NODES
 from host_tools.toolchain.mpy.bytecode import Module
@@ -330,20 +331,23 @@ def _peaks(site):
     """By how much each activity raises the heap of the first board, which leads and has the job."""
     board = site.boards[0]
 
-    def peak(work, *arguments):
+    def peak(work, *arguments, at_import=""):
         """Beyond what stays in use afterwards, such as code that it has loaded."""
-        seen = []
+        seen, start = [], len(board.log.read_text())
         caller = Caller(site.world, lambda: (work(*arguments), callers.sleep(1500)))
         while not caller.is_done:
             site.run(pressure.STEP_MS)
             seen.append(board.memory.most)
+        if at_import:
+            pattern = f"imported {flat(at_import)} beside (\\d+)"
+            seen = map(int, re.findall(pattern, board.log.read_text()[start:]))
         return max(seen) - min(site.run(pressure.STEP_MS) or board.memory.lives for _ in range(8))
 
-    def usual(work, *arguments):
+    def usual(work, *arguments, **when):
         """Now and then the node's own work adds to a peak."""
         site.do(lambda _: site.snapshot(client, board))  # so that none is due meanwhile
         site.run(3000)
-        return median(peak(work, *arguments) for _ in range(3))
+        return median(peak(work, *arguments, **when) for _ in range(3))
 
     def history():
         """The page's largest request. One for its state would also start a survey."""
@@ -360,7 +364,10 @@ def _peaks(site):
     site.do(lambda _: pressure.stop(client, pressure.JOB))
     peaks["status"] = usual(site.status, client, board)
     seconds = count(1)  # See SURVEYING.
-    peaks["survey"] = usual(lambda: client.put("settings/run_s", str(next(seconds))))
+    # Its earlier steps are statuses. This is what it holds when it asks for its verdict's turn.
+    peaks["survey"] = usual(
+        lambda: client.put("settings/run_s", str(next(seconds))), at_import="raft.health.verdict"
+    )
     peaks["page"] = usual(history)
     peaks["snapshot"] = usual(site.snapshot, client, board)
     assert "Traceback" not in board.log.read_text(), board.log.read_text()

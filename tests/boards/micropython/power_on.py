@@ -407,6 +407,8 @@ def have_memory(file):
             module = loaded.get(name) or load(name, globals, locals, names)
             if IS_EXACT and names:
                 loaded[name] = module
+                memory.look()
+                print("imported", name, "beside", memory.lives)
             if is_shown:
                 gc.collect()
                 print("loaded", name, "leaving", memory.heap - memory.used())
