@@ -55,3 +55,13 @@ LOG_ANSWER_BYTES = 240 if SMALL_HEAP else 1024
 # With 4 KB free, the largest hole on a chip had less than 700 bytes.
 MARGIN_BYTES = 7168
 RADIO_BYTES = 10000  # Of ESP-IDF's heap. With less, the radio may send nothing.
+
+BLOCK_STEP = 4096  # ESP-IDF rounds a large block up to this.
+
+
+def area_in(block: int) -> int:
+    """The largest allocation for which the heap grows by no more than that block of ESP-IDF.
+
+    MicroPython adds its tables: 2,048 bytes or a 39th up to 1.29, and a 32nd from 1.30 on.
+    """
+    return min(block - 2048, block * 32 // 33 - 128)

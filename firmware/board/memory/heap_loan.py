@@ -12,11 +12,10 @@ import esp32
 import machine
 
 from raft.interpreter import GROWN_BYTES, HAS_PSRAM, enlarge_heap
-from raft.limits import RADIO_BYTES
+from raft.limits import BLOCK_STEP, RADIO_BYTES, area_in
 
 JOINING_BYTES = 7800  # that ESP-IDF takes after this moment: to join, and for the sockets
 RELEASED_REGION_BYTES = 62536  # which ESP-IDF's heap has where Bluetooth's memory was released
-BLOCK_STEP = 4096  # ESP-IDF rounds a large block up to this.
 HALVINGS = 24
 ANCHOR_ITEMS = 8  # MicroPython takes an area for empty if only its first 16 bytes are in use
 
@@ -52,9 +51,8 @@ def _borrow(wanted: int, kept: int, wifi) -> list | None:
     largest = _largest()
     free = sum([region[1] for region in esp32.idf_heap_info(esp32.HEAP_DATA)])
     heap = gc.mem_alloc() + gc.mem_free() - largest
-    # This is the rule of `_loans` in host_tools/toolchain/memory/plan.py.
     block = min(largest, free - JOINING_BYTES - kept) // BLOCK_STEP * BLOCK_STEP
-    loan = min(wanted, min(block - 2048, block * 32 // 33 - 128) - GROWN_BYTES // 2)
+    loan = min(wanted, area_in(block) - GROWN_BYTES // 2)
     if loan < wanted and machine.reset_cause() == machine.SOFT_RESET:
         _reset(wifi.events)
     anchor = None

@@ -24,7 +24,7 @@ TLS_BYTES = 32_000  # A client board that uses TLS leaves it so much of its heap
 IDF_BYTES = 84_500
 RELEASED_BYTES, GAIN = 39_200, 28_672  # what Bluetooth gives up, and the heap's share of that
 LARGEST_BLOCK = 110_592  # of that heap, out of which Python's grows
-BLOCK_STEP = 4_096  # ESP-IDF rounds a large block up to this.
+BLOCK_STEP: int = limits.BLOCK_STEP
 # The steps by which a board may lend more than is sure: an ESP32 with MicroPython up to 1.28, and
 # another chip. A C3 had 12 KB more than an ESP32 in its largest block.
 OLDER_STEPS, OTHER_CHIP_STEPS = 1, 4
@@ -135,15 +135,10 @@ def for_board(board: Target, linked: int = 0, has_thread: bool = False) -> Plan:
 
 
 def _loans(plan: Plan, max_block: int) -> tuple[int, ...]:
-    """No loan, and each with which the heap's second area just fills a block of up to that size.
-
-    The area has MicroPython's tables beside what the board asks for: 2,048 bytes or a 39th up to
-    1.29, and a 32nd from 1.30 on (firmware/board/memory/heap_loan.py).
-    """
+    """No loan, and each with which the heap's second area just fills a block of up to that size."""
     unlent = (plan.heap + plan.gain) // 2
     blocks = range(BLOCK_STEP, min(max_block, LARGEST_BLOCK) + 1, BLOCK_STEP)
-    areas = (min(block - 2048, block * 32 // 33 - 128) for block in blocks)
-    return 0, *(area - unlent for area in areas if area > unlent)
+    return 0, *(area - unlent for area in map(limits.area_in, blocks) if area > unlent)
 
 
 def min_room_kb(own_keys: int) -> int:
