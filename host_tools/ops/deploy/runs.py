@@ -25,6 +25,7 @@ MAX_WAIT_S = 900.0  # for runs that follow each other without a gap
 SOON_S = 10  # a run that is due so soon could start before the board has stopped
 AHEAD_S = 60  # for which the order of the boards allows for a coming run
 POLL_S = 0.5
+UNREAD = Job("", True, (), None, "", result=RUNNING)  # stands for records that can't be read yet
 
 
 @dataclass
@@ -60,16 +61,18 @@ def await_gap(
 ) -> Gap:
     """Raises NotTried for a long run that can't be resumed, unless `may_cut` is set.
 
-    It doesn't wait if the board is silent from the start. report: is called before each pause.
+    A board whose records can't be read may have such a run. But there is no wait for a board that
+    is silent from the start. report: is called before each pause.
     has_given_up: an earlier wait has found no gap, so only runs that the restart would cut count.
     port: where the board is asked if the network gives no reply.
     """
 
     def held(known: list[Job]) -> list[Job]:
         """Silence doesn't show that a run has ended, so what is known stands then."""
-        jobs = None
-        with suppress(ClusterError):
+        try:
             jobs = _held_by(board, asks, client)
+        except ClusterError:  # as during the election that follows a handover
+            jobs, known = None, known or [UNREAD]
         if jobs is None and port:
             jobs = _told_by_cable(board, port)
         if jobs is None:
@@ -85,20 +88,19 @@ def await_gap(
     ):
         began = changed_at = asks.now()
         jobs = held([])
-        ended_before = {(job.name, job.runs) for job in jobs if job.result != RUNNING}
+        ended_before = _ended(jobs)
         while any(_is_in_the_way(job, ended_before) for job in jobs):
             if asks.now() >= min(changed_at + MAX_RUN_S, began + MAX_WAIT_S):
                 if not may_cut and (job := next(filter(_is_fragile, jobs), None)):
-                    raise NotTried(
-                        f"it was left as it is: run {job.runs} of {job.name} is still going on, "
-                        "and can't be resumed. Deploy again after its end, or pass --cut-runs"
-                    )
+                    raise NotTried(f"it was left as it is: {_obstacle(job)}, or pass --cut-runs")
                 gap.notes = tuple(_note(job) for job in jobs if job.result == RUNNING)
                 break
             gap.has_waited = True
             report("waiting for a scheduled run to end", None)
             asks.pause(POLL_S)
             before, jobs = jobs, held(jobs)
+            if before == [UNREAD]:
+                ended_before = _ended(jobs)
             if _running(jobs) - _running(before):
                 changed_at = asks.now()
     return gap
@@ -109,7 +111,18 @@ def _is_fragile(job: Job) -> bool:
     return job.result == RUNNING and not job.done_s
 
 
+def _obstacle(job: Job) -> str:
+    if job is UNREAD:
+        return "the cluster doesn't say whether a run is going on. Deploy again when it is healthy"
+    return (
+        f"run {job.runs} of {job.name} is still going on, and can't be resumed. Deploy again after "
+        "its end"
+    )
+
+
 def _note(job: Job) -> str:
+    if job is UNREAD:
+        return "the cluster didn't say whether a run was going on, so the restart may have cut one"
     start = f"run {job.runs} of {job.name} didn't end in time, so the restart has"
     if _is_fragile(job):
         return f"{start} cut it"
@@ -118,6 +131,10 @@ def _note(job: Job) -> str:
 
 def _running(jobs: list[Job]) -> set[tuple[str, int]]:
     return {(job.name, job.runs) for job in jobs if job.result == RUNNING}
+
+
+def _ended(jobs: list[Job]) -> set[tuple[str, int]]:
+    return {(job.name, job.runs) for job in jobs} - _running(jobs)
 
 
 def _held_by(board: int, asks: Updater, client: Client) -> list[Job] | None:

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -200,6 +201,26 @@ def test_a_board_that_falls_silent_has_not_ended_its_run(house, monkeypatch):
         with pytest.raises(NotTried, match="run 1 of water"):
             runs.await_gap(house.described, holder, silence)
 
+    house.do(wait)
+
+
+@pytest.mark.parametrize(
+    "failures, why", [(3, "run 1 of water is still going on"), (1000, "doesn't say whether a run")]
+)
+def test_a_record_that_cannot_be_read_may_be_that_of_a_run(house, monkeypatch, failures, why):
+    monkeypatch.setattr(runs, "MAX_RUN_S", 5)
+    holder, get, reads = jobs_of(house)[0].holder, Client.get, count()
+
+    def failing_get(*arguments):
+        if next(reads) < failures:
+            raise NotCommitted("there is no leader")
+        return get(*arguments)
+
+    def wait():
+        with pytest.raises(NotTried, match=why):
+            runs.await_gap(house.described, holder, lambda *step: None)
+
+    monkeypatch.setattr(Client, "get", failing_get)
     house.do(wait)
 
 
