@@ -281,3 +281,31 @@ def test_misuse_is_refused_and_the_relay_stays_open(tmp_path, program, says):
     with running(tmp_path, program, nodes=1) as pump:
         assert says in until(pump, lambda: said(pump, " failure "))[0]
         assert not relay_periods(pump.boards, 0)
+
+
+@pytest.mark.slow
+def test_each_job_counts_the_time_for_which_any_of_its_outputs_is_on(tmp_path):
+    """A job that has failed after a long time without a load is tried again at once."""
+    app = """
+    fan, valve = node.output(25, lock="air"), node.output(27, lock="pump")
+
+    @node.exclusive("pump")
+    async def pump(number):
+        relay.on()
+        valve.on()
+        await asyncio.sleep(3600)
+
+    @node.exclusive("air")
+    async def air(number):
+        fan.on()
+        await asyncio.sleep(3600)
+    """
+    with running(tmp_path, app, nodes=1) as scene:
+        jobs = until(scene, scene.holder).node.known_jobs.values()
+        scene.simulation.run(3)
+        before = [job.on_ms for job in jobs]
+
+        scene.simulation.run(10)
+
+        counted = [job.on_ms - ms for job, ms in zip(jobs, before)]
+        assert counted == [pytest.approx(10_000, abs=300)] * 2

@@ -133,10 +133,14 @@ class Guard:
         self._tick = now
         if self._calls >= STOPPED_CALLS:
             self._reset_for_clock()
+        # Each job's first active output stands for it. A set of the jobs might find no heap.
         for output in self.outputs:
-            if output.is_active:
-                output.job.on_ms += TIMER_MS
-                return self.enforce()
+            for first in output.job.outputs:
+                if first.is_active:
+                    if first is output:
+                        output.job.on_ms += TIMER_MS
+                        self.enforce()
+                    break
 
     def _reset_for_clock(self) -> None:
         """Without a clock no lock would ever seem lost, and the watchdog stops along with it."""
