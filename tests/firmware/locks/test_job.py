@@ -160,3 +160,14 @@ def test_the_state_after_a_taking(node, before, has_failed, state, error, after)
     job.note_end(having(job.new_taking(4), has_failed=has_failed), state, error)
 
     assert job.state == after
+
+
+def test_work_ends_although_the_guard_takes_its_outputs_away_meanwhile(node):
+    job = job_of(node, b"a")
+    first, second, third = (Output(job, job) for _ in range(3))
+    third.switch_on()
+    first.rest = lambda: setattr(second, "owners", [])  # as the guard's timer would
+
+    job.end_work()
+
+    assert not third.is_active and not job.owned()

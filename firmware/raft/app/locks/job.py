@@ -130,7 +130,9 @@ class Job:
         self.run = self.task = None
         self.worked_ms = self.node.events.uptime()
         for output in self.owned():
-            output.owners.remove(self)
+            owners = output.owners  # The guard's timer may replace this list at any moment.
+            if self in owners:
+                owners.remove(self)
             if not output.owners:
                 output.rest()
 
