@@ -41,6 +41,8 @@ class Refusal(Exception):
 class Connection:
     """Its methods raise OSError when the peer has gone or doesn't read."""
 
+    has_sent = False
+
     def __init__(self, sock) -> None:
         sock.setblocking(False)
         self._socket = sock
@@ -119,6 +121,7 @@ class Connection:
         spare = min(free - RADIO_BYTES - ARRIVALS_BYTES, largest - FRAME_BYTES)
         if spare < SEGMENT_BYTES:
             raise OSError(EAGAIN)
+        self.has_sent = True
         return self._socket.send(data)
 
     async def send_file(self, path: str) -> None:

@@ -99,8 +99,8 @@ class Server:
             return  # the node has restarted this task after a failure
         sock, address = self._accepted.pop()
         try:
-            await optional(self._serve, sock, address)
-        except (OSError, MemoryError, Busy):
+            await self._serve(sock, address)
+        except (OSError, MemoryError):
             pass  # the page tries again
         finally:
             self._count -= 1
@@ -109,10 +109,12 @@ class Server:
     async def _serve(self, sock, address) -> None:
         connection = Connection(sock)
         try:
-            await self._reply(connection, address)
+            await optional(self._reply, connection, address)
         except Refusal as e:
             await connection.send_file(self._file + str(e.args[0]))
         except Busy:
+            if connection.has_sent:  # Its command may have taken effect, so the reply just ends.
+                return
             await connection.send(_busy())
         await connection.finish()
 

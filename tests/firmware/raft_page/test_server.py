@@ -20,6 +20,7 @@ from host_tools.config.board_settings import BoardSettings
 from host_tools.config.free_ports import free_port
 from host_tools.ops import page
 from host_tools.toolchain.firmware import page_server
+from raft.refusals import Busy
 from raft.requests import NotCommitted, Unknown
 from tests.boards import deployed
 from tests.support.clients.raw_http import connected, exchange, reply_on, request, rows, signed
@@ -313,3 +314,15 @@ def test_any_bytes_are_parsed_or_refused_however_they_are_split(is_http, tokens,
         return parsed
 
     assert outcome(size) == outcome(len(data))
+
+
+def test_a_request_that_is_evicted_before_its_reply_is_told_to_try_again(served, monkeypatch):
+    app, address = served
+
+    async def evicted(*arguments):
+        raise Busy
+
+    monkeypatch.setattr(sys.modules["raft_page.server"], "optional", evicted)
+
+    assert exchange(address, request(address, SET))[0] == 503
+    assert not app.written
