@@ -34,8 +34,8 @@ The thresholds, some of which each board applies as it makes its status:
   job has gone on changing boards for over two minutes after the last of them.
 - A job counts only while a board that answers has it in its app. A board is no spare for it if it
   has failed, has given way, lacks proof, has a task that has `ended`, or lacks the function or an
-  output that another board has. While a board is `busy` or `incomplete`, no spare is promised.
-  Unreachable, damaged, overfull and lagging voters count as failed.
+  output that another board has. While a board is `busy` or `incomplete`, no spare is promised,
+  and none is denied. Unreachable, damaged, overfull and lagging voters count as failed.
 - A run is `overdue` when the next is a minute late, or when it exceeds what it has declared with
   `run.expect`. Otherwise it may take twice as long as the longest finished run, plus five minutes;
   without a history, one hour. Sleeps of ten seconds or more are added to that. A repeated sleep
@@ -99,9 +99,9 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
     types = [problem[1] for problem in problems]
     problems += _of_inputs(sound, "time" in types)
     able, work = _fewest_able(everyone, sound)
-    spare = 0 if has_unseen else min(fit - needed, able - 1)
-    verdict = _verdict(max(0, spare), problems, _restarts(summaries) if "unstable" in types else "")
-    if not (problems or spare > 0):
+    spare = None if has_unseen else max(0, min(fit - needed, able - 1))
+    verdict = _verdict(spare, problems, _restarts(summaries) if "unstable" in types else "")
+    if not (problems or spare):
         why = "No other board can " + work if fit > needed else "A majority needs every voter"
         verdict["text"] += " %s." % why
     if MAY_ADD_MACHINE:
@@ -147,15 +147,15 @@ def _uncompared(summaries: dict) -> str:
     return " State machines that give no checksum() aren't compared: %s." % ", ".join(sorted(names))
 
 
-def _verdict(spare: int, problems: list, restarted: str) -> dict:
-    """restarted: see restarts.py."""
+def _verdict(spare: "int | None", problems: list, restarted: str) -> dict:
+    """spare: None if it is unknown. restarted: see restarts.py."""
     sentences = []
     for who, what, phrase in problems:
         if what == "unstable" and restarted:
             phrase = "has changed boards after restarts (%s)" % restarted
         sentences.append(who + " " + phrase)
     text = "Not healthy: %s." % "; ".join(sentences) if problems else "Healthy."
-    if not problems or problems[0][0] != "cluster":
+    if not problems or problems[0][0] != "cluster" and spare is not None:
         text += " The cluster survives %s more failure%s." % (spare or "no", "s" * (spare != 1))
     problems = [problem[:2] for problem in problems]
-    return {"healthy": not problems, "spare": spare, "problems": problems, "text": text}
+    return {"healthy": not problems, "spare": spare or 0, "problems": problems, "text": text}

@@ -122,7 +122,7 @@ def test_without_statuses_the_leader_knows_who_votes_but_not_whose_app_runs(tmp_
         for board in project._simulation.boards.values():  # The simulator has only one link.
             board.node.service.report = lambda *_: ()
         project.run(30)
-        until_all_say(project, "hasn't reported all of its state. The", [project.leader])
+        until_all_say(project, "hasn't reported all of its state.", [project.leader])
 
 
 @contextmanager

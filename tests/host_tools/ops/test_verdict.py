@@ -76,6 +76,13 @@ def test_a_status_that_does_not_say_how_the_app_is_is_incomplete():
     assert verdict.judge(nodes, {}, [], {}).problems == [("node 2", "incomplete")]
 
 
+def test_no_spare_is_promised_or_denied_while_a_board_has_not_said_how_it_is():
+    found = verdict.judge(statuses({}, {"more": 1}, {}), {}, [], {})
+
+    assert found.text == "Not healthy: node 2 hasn't reported all of its state."
+    assert found.spare == 0
+
+
 ABLE = {
     "jobs": {"heat": WAITS, "pump": WAITS[:3]}, "locks": ["pump"], "outputs": [[26, "heat", 0]],
     "uses": ["air"], "no_values": 0, "sensors": {"air": "ok"},
