@@ -7,7 +7,7 @@ imports counts. All sizes are in bytes.
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from host_tools.config.target import Target
 from host_tools.raftlib import limits
@@ -28,7 +28,7 @@ OPTIONAL = {
     "survey": ("raft.health.survey",),
     "page": ("raft.app.job_control.controller", "raft.app.job_control.commands"),
 }
-# These may have to wait for the end of a run, since any other board can give them too.
+# These wait for the end of resumed runs, on a board that can't borrow the heap for both.
 AFTER_RUNS = "verdict", "survey", "page"
 # A resumed run and a snapshot's state keep their heap while other work goes on. A takeover is the
 # start or the end of a run. Every module that no activity reaches is a part of `upkeep`.
@@ -76,6 +76,13 @@ class Work:
             *(size["run"] + size[name] + LAST_MARGIN_BYTES for name in for_tools),
             *(size["snapshot"] + size[name] + margin for name in AFTER_RUNS),
         )
+
+    @property
+    def without_waiting(self) -> int:
+        """The same, if the page and the verdict are to have room beside resumed runs too."""
+        size = Counter(self.footprints)
+        later = {name: size[name] + size["run"] for name in AFTER_RUNS if size[name]}
+        return replace(self, footprints={**self.footprints, **later}).set_aside
 
     def for_gate(self) -> list[int]:
         """An activity asks the gate for its code, just before it loads that.

@@ -77,8 +77,14 @@ class Plan:
 
     @property
     def loan(self) -> int:
-        """The smallest that will do. One that costs nothing adds a step for the app's own use."""
-        wanted = max(self.lacking, min(self.lacking + BLOCK_STEP, self.spare_loan))
+        """The smallest that will do, and up to the usual one so that no optional work has to wait.
+
+        One that costs nothing adds a step for the app's own use.
+        """
+        ample = self.lacking + self.work.without_waiting - self.work.set_aside
+        wanted = max(
+            self.lacking, min(ample, self.usual_loan), min(ample + BLOCK_STEP, self.spare_loan)
+        )
         return min((loan for loan in self.loans if loan >= wanted), default=self.loans[-1])
 
     @property

@@ -10,6 +10,7 @@ from host_tools.toolchain.firmware.linked_firmware import UNLOADED
 from host_tools.toolchain.firmware.module_names import file_of
 from host_tools.toolchain.memory import activities
 from host_tools.toolchain.memory.activities import LAST_MARGIN_BYTES, Work
+from host_tools.toolchain.memory.plan import Plan
 from tests.boards import pressure
 
 # The starter's board loads these only at its start or stop, after a failure, or never.
@@ -58,3 +59,11 @@ def test_what_a_status_allocates_may_use_the_margin_only_down_to_the_last_one():
 
     assert set_aside(2000) == 3000 + limits.MARGIN_BYTES
     assert set_aside(4000) == 7000 + LAST_MARGIN_BYTES
+
+
+@pytest.mark.parametrize("free, loan", [(22_000, 0), (17_000, 4000), (9000, 8000), (8000, 12_000)])
+def test_a_verdict_gets_room_beside_a_resumed_run_as_far_as_the_usual_loan_goes(free, loan):
+    work = Work({"run": 4000, "survey": 16_500 - limits.MARGIN_BYTES})
+    loans = {"loans": (0, 4000, 8000, 12_000), "usual_loan": 8000}
+
+    assert Plan(heap=free, work=work, min_kb=0, max_kb=0, **loans).loan == loan
