@@ -91,6 +91,8 @@ class Site:
 
     def _board(self, node, config):
         text = json.dumps(deployed.config(self.described, node) | config)
+        for left in self.described.folder.glob(f"node-{node}.*"):  # by an earlier site
+            left.unlink()
         flash = deployed.flash(self.described, node, {CONFIG: text.encode()})
         board = TimedBoard(self.world, node, flash, RELEASED_HEAP)
         board.environment |= {"BOARD_RELEASED": "1", "BOARD_BALLAST": str(costs.CHIP_ALLOWANCE)}

@@ -1,7 +1,7 @@
 """The heap's gate, with an app at the boundary of the memory plan (boards/pressure.py)."""
 
 import re
-from itertools import combinations
+from itertools import combinations, count
 
 import pytest
 
@@ -13,7 +13,7 @@ from tests.boards.pressure import ACTIVITIES
 pytestmark = pytest.mark.slow
 
 OPTIONAL = [name for name in ACTIVITIES if name not in ("write", "snapshot")]
-PATIENCE_MS = 90_000
+PATIENCE_MS, RUN_MS = 90_000, 60_000
 
 
 @pytest.fixture(scope="module")
@@ -23,12 +23,14 @@ def described(tmp_path_factory):
 
 def wait_for_answers(site, names):
     site.answered.clear()
-    for _ in range(PATIENCE_MS // 1000):
+    for waited_ms in count(0, 1000):
         waiting = [(name, n) for name in names for n in (1, 2, 3) if not site.answered[name, n]]
         if not waiting:
             return
+        # At the boundary, a board has no room for a verdict until its resumed run has ended.
+        allowed_ms = min(PATIENCE_MS + RUN_MS * (name == "verdict") for name, _ in waiting)
+        assert waited_ms < allowed_ms, f"no answer to {waiting}"
         site.run(1000)
-    pytest.fail(f"no answer to {waiting}")
 
 
 @pytest.mark.parametrize("pair", list(combinations(ACTIVITIES, 2)), ids="+".join)
