@@ -85,6 +85,14 @@ def test_the_verdict_shows_a_node_that_applies_differently(tmp_path, wrong, prob
         assert problems(scene) == {problem}
 
 
+@pytest.mark.slow
+def test_the_lead_moves_on_until_it_reaches_a_node_whose_machine_is_not_halted(tmp_path):
+    with voting(tmp_path, "+ 1", "+ (node.id == 1 or open('/no'))") as scene:
+        until(scene, lambda: len(said(scene, "machine_fault")) >= 2)
+
+        until(scene, lambda: scene.boards[0].node.core.leading)
+
+
 def test_the_verdict_shows_swapped_values_but_not_the_order_of_a_dict(tmp_path):
     with voting(tmp_path) as scene:
         until(scene, lambda: counts(scene) == [b"3"] * 3)

@@ -58,6 +58,8 @@ class Guarded:
     snapshot when that was last measured. slow_calls: kept for report/machine_fields.py.
     """
 
+    _has_handed_over = False
+
     def __init__(self, node: "DataNode", name: str, machine: "StateMachine") -> None:
         from raft.app.data.contract import check_members
 
@@ -74,6 +76,11 @@ class Guarded:
         return bool(self.attempt("is_valid", lambda: _truth(self.machine.is_valid(bytes(payload)))))
 
     def room_for(self, payload: "Buffer") -> bool:
+        if self._is_halted and self._node.core.leading and not self._has_handed_over:
+            # It would refuse this for the whole cluster. Only once: the others may be halted too.
+            from raft.node.server.handover import hand_over
+
+            self._has_handed_over = hand_over(self._node, self.machine_name)
         if self.problem:
             self.measure()
         return not self.problem and bool(
@@ -185,13 +192,9 @@ class Guarded:
         self._is_halted = True
         self.report(method, error)
         self.problem = self._reported
-        # As a leader it would refuse the machine's commands for the whole cluster.
-        from raft.node.server.handover import hand_over
-
         core = self._node.core
         if core:
-            core.delay_ms = core.election_high
-            hand_over(self._node, self.machine_name)
+            core.delay_ms = core.election_high  # The other voters campaign first.
 
     def report(self, method: str, error: BaseException) -> None:
         text = "%s() of the state machine has failed: %.80r" % (method, error)
