@@ -45,19 +45,20 @@ class Senseless(Exception):
     """These bytes are no order."""
 
 
-def accept(service: "Service", request: "Request") -> bool:
-    """Whether the order is no copy of one that waits. This code then stays for `serve`."""
+def advance(service: "Service", request: "Request", order: bytes, is_loaded: bool) -> bool:
+    """An order's first turn only loads this code. Returns False for a copy of one that waits."""
     for waiting in service.pending + list(service.writes.values()):
         if waiting.copy_key == request.copy_key:
             return False
-    keep(__name__)
+    keep(__name__, not is_loaded)
+    if is_loaded:
+        service.has_begun = True
+        serve(service, service.node.core, request, order)
     return True
 
 
 def serve(service, core, request, order):
     """Do what a client's `order` says, and answer, or let `service` do so when that is due."""
-    keep(__name__, False)
-    service.has_begun = True
     if order == bytes((COMPACT,)):
         service.node.compaction.wanted = service.node.applied
         return service.reply(request, OK)

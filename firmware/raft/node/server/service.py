@@ -458,22 +458,16 @@ class Service:
 
         These steps are resident, since the gate can't evict the code of a paused function.
         """
-        if self._accept_order(request):
-            if WAKES_LATE:
+        for is_loaded in False, True:
+            if not self._advance_order(request, order, is_loaded):
+                return
+            if WAKES_LATE:  # The second lets the entry be sent before another request goes on.
                 yield
-            self._serve_order(request, order)
-            if WAKES_LATE:  # The entry is written and sent before another request goes on.
-                yield
 
-    def _accept_order(self, request: Request) -> bool:
-        from raft.node.server.admin import accept
+    def _advance_order(self, request: Request, order: bytes, is_loaded: bool) -> bool:
+        from raft.node.server.admin import advance
 
-        return accept(self, request)
-
-    def _serve_order(self, request: Request, order: bytes) -> None:
-        from raft.node.server.admin import serve
-
-        serve(self, self._core, request, order)
+        return advance(self, request, order, is_loaded)
 
     def read(self, request: Request, payload: bytes) -> None:
         how, query = payload[0] if payload else messages.LOCAL, payload[1:]
