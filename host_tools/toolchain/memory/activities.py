@@ -68,13 +68,13 @@ class Work:
         lasting = size["run"] + size["snapshot"]
         # A tool's request asks the gate before it allocates. The others ask again in mid-course.
         for_tools = OPTIONAL.keys() - AFTER_RUNS
-        left_by_clients = size["sessions"] + size["counters"]
-        return left_by_clients + max(
-            lasting + max(size["takeover"], size["upkeep"]) + LAST_MARGIN_BYTES,
+        # Work that is over within a few turns shares the whole margin with the clients' sessions.
+        return size["counters"] + max(
+            lasting + size["sessions"] + max(size["takeover"], size["upkeep"]) + LAST_MARGIN_BYTES,
             lasting + size["slice"] + margin,
             *(size["run"] + code[name] + margin for name in for_tools),
             *(size["run"] + size[name] + LAST_MARGIN_BYTES for name in for_tools),
-            *(size["snapshot"] + size[name] + margin for name in AFTER_RUNS),
+            *(size["snapshot"] + size["sessions"] + size[name] + margin for name in AFTER_RUNS),
         )
 
     @property
@@ -107,7 +107,8 @@ def of(
     at_once = dict.fromkeys(("status", "logs", "upkeep"), 1)
     at_once |= dict.fromkeys(("watch", "snapshot", "slice", "counters"), is_node)
     at_once |= dict.fromkeys(("verdict", "survey"), min(1, counts.get("health", 0)))
-    at_once |= {"page": int(board.has_page), "sessions": limits.SMALL_SESSIONS * is_node}
+    # The cost of a node was measured with one session.
+    at_once |= {"page": int(board.has_page), "sessions": (limits.SMALL_SESSIONS - 1) * is_node}
     at_once |= {"run": schedules * resumes, "takeover": min(1, schedules)}
     # The other activities allocate no more than any read does, or can give it up at once.
     allocated = dict.fromkeys(at_once, 0) | costs.MEASURED["work"] | {"sessions": SESSION_BYTES}
