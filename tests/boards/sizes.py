@@ -79,7 +79,7 @@ PARTS = {
     "job_control": Part("`job_control`", "client schedule", "job_control/controller", False),
     "machine": Part("a state machine", "client", "data/(custom|guarded)", False),
     "members": Part("`members`", "", "app/roster", False),
-    "health": Part("`health`", "client", "health/summaries|survey_start", False),
+    "health": Part("`health`", "client", "health/(callers|summaries|survey_start)", False),
 }
 STORED = "setting", "reading", "exclusive", "schedule"
 

@@ -5,6 +5,7 @@ import json
 
 from raft import requests
 from raft.app.schedules.ledger import PREFIX, Record
+from raft.health.callers import callers
 from raft.health.summaries import (
     CHECKSUM_ROUNDS,
     MAX_PAGES,
@@ -17,7 +18,6 @@ from raft.health.summaries import (
     standing,
     summary,
 )
-from raft.health.survey_start import callers
 from raft.heap_gate import VERDICT, take_turn
 from raft.interpreter import (
     IS_CLIENT,

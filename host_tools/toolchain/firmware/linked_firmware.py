@@ -176,7 +176,7 @@ def heads(features: Features | None, board: Target) -> dict[str, list[str]]:
             found[NODE].append(COUNTERS)
         modules = [PARTS[part].module for part in features.parts]
         modules += ["board.app.outputs"] * ("output" in features.parts)
-        modules += ["raft.health.summaries"] * ("health" in features.parts)
+        modules += ["raft.health.callers", "raft.health.summaries"] * ("health" in features.parts)
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof

@@ -52,7 +52,7 @@ async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record
     if run.done_s:
         from raft.app.schedules.takeover import replay_of
 
-        run.replay = await replay_of(run)
+        run.replay = await replay_of(run)  # type: ignore[arg-type]
     is_stored = await schedule.store_record(value, record)
     keep(__name__, False)
     if not is_stored:
