@@ -43,6 +43,8 @@ class Host:
     restored, sectors, own_flash_bytes = True, 64, 0
     applied, overfull_sectors, heartbeat_ms = 0, 0, 60000
 
+    election_high, leading = 300, None
+
     def __init__(self, notes):
         self.compaction = self.store = self.sessions = self.core = self
         self.about, self.reports = {}, 0
