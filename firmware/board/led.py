@@ -74,3 +74,8 @@ class Led:
         if core.role_name() == "learner":
             return LEARNER
         return FOLLOWING if core.role == FOLLOWER else STANDING
+
+
+def without_node(board: dict) -> Led:
+    """For safe mode. That takes the place of a start, which would free the constructor."""
+    return Led(board)

@@ -119,7 +119,7 @@ START_CODE = (
     "raft.program:Node.begin raft.app.settings.declared:Declared.__init__ "
     "board.radio.espnow:EspNow.__init__ board.radio.health:Health.__init__ "
     "board.radio.link:Link.__init__ board.serial.console:Console.__init__ "
-    "raft.remote.driver:Driver.__init__ "
+    "raft.remote.driver:Driver.__init__ board.led:Led.__init__ "
 )
 CLIENT_START_CODE = "board.stages:open_client "
 # A node frees this too. A client board still makes some of these objects later.

@@ -115,9 +115,9 @@ def enter(reason, events, board, crashes=0):
     try:  # nothing must come in the way of the REPL
         _station().active(False)
         if "led" in board:
-            from board.led import SAFE_MODE, Led
+            from board.led import SAFE_MODE, without_node
 
-            led = Led(board)
+            led = without_node(board)
             timer = machine.Timer(0)
             timer.init(period=STEP_MS, callback=lambda timer: led.show(SAFE_MODE))
     except Exception as e:
