@@ -6,8 +6,8 @@ from raft.state.blobs import size_of
 from tests.product.harness.model import BY_LEADER
 from tests.product.harness.replicas import runner_of
 
-# Amounts of free heap, which isn't simulated: tests/boards/on_boards/ measures those.
-OF_THE_HEAP = "MARGIN_BYTES", "RADIO_BYTES"
+# Amounts of heap, which isn't simulated: tests/boards/on_boards/ measures those.
+OF_THE_HEAP = "MARGIN_BYTES", "RADIO_BYTES", "BLOCK_STEP"
 OF_THE_STORE = "STATE_KB", "SMALL_STATE_KB"  # defaults of the capacity, which replicas.py checks
 ENTRY_BYTES = 64  # in RAM, beside its data
 

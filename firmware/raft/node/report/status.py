@@ -13,7 +13,6 @@ from raft.interpreter import (
     MAY_ADD_MACHINE,
     SMALL_HEAP,
     SPARED_BYTES,
-    WAKES_LATE,
     free_heap,
     sleep_ms,
     ticks_diff,
@@ -35,8 +34,6 @@ def first_steps(
 ) -> "Generator[None, None, Iterable]":
     """See `Service.report`. It yields at the end of each turn, and returns the remaining steps."""
     if kind != STATUS:
-        if WAKES_LATE:  # A change of members has its tick load much code in this turn too.
-            yield
         reply(request, OK, _members(node))
         return ()
     parts: list = []
