@@ -48,11 +48,14 @@ class Pacing(Wiring):
                     self.hear_peers()  # who waits for an answer goes before the tick
             else:
                 await sleep_ms(pause_ms)
+            begun = ticks_ms()
             if self._begin_step():
                 if self.own_kv.expiry:
                     self._reap()
                 self._pass_tick()
                 self._is_amid = False
+            if self.service.unfinished and ticks_diff(ticks_ms(), begun) >= AWAKE_MS:
+                await sleep_ms(0)  # This turn is long enough, as when the tick has loaded code.
 
     def _pace_by_append(self, entries: int) -> None:
         """An APPEND with so many entries has arrived, and the core hasn't seen it yet."""
