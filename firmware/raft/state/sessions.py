@@ -294,8 +294,8 @@ class Sessions:
         self._restores_sessions = True
         self.machine.reset()
 
-    def restore(self, chunk):
-        """The next chunk (bytes) of a snapshot."""
+    def restore_chunk(self, chunk):
+        """The next chunk (bytes) of a snapshot. By its own name it moves to read_back.py."""
         if not self._restores_sessions:
             self.machine.restore(chunk)
         elif len(chunk) > CLOCK_BYTES:

@@ -63,6 +63,6 @@ def read_back(store, sessions):
             at += chunk.take(piece[at:], position + at)
             if len(chunk.data) + chunk.outside == chunk.size():
                 if chunk is not members:
-                    sessions.restore(chunk.for_machine())
+                    sessions.restore_chunk(chunk.for_machine())
                 chunk = _Chunk(store.blobs and sessions.machine.has_blobs)
         yield offset < size

@@ -44,17 +44,17 @@ class SnapshotOfWhatIsNotCommitted(EagerCompaction):
 class SnapshotWithoutTheSessions(Sessions):
     """Who is restored from a snapshot doesn't know what clients have sent already."""
 
-    def restore(self, chunk: bytes) -> None:
+    def restore_chunk(self, chunk: bytes) -> None:
         if not self._restores_sessions or len(chunk) == CLOCK_BYTES:
-            super().restore(chunk)
+            super().restore_chunk(chunk)
 
 
 class SnapshotWithoutTheTime(Sessions):
     """Who is restored from a snapshot has another cluster time than others."""
 
-    def restore(self, chunk: bytes) -> None:
+    def restore_chunk(self, chunk: bytes) -> None:
         time = self.time
-        super().restore(chunk)
+        super().restore_chunk(chunk)
         self.time = time
 
 

@@ -205,7 +205,7 @@ def test_a_command_that_has_gone_into_a_snapshot_is_still_answered() -> None:
     other = Sessions(Echo())
     other.reset()
     for chunk in sessions.snapshot():
-        other.restore(chunk)
+        other.restore_chunk(chunk)
 
     assert other.known_result(asked) == result
     assert other.apply(9, entry(1, asked)) == result  # and if it comes into the log a second time

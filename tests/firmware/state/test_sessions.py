@@ -210,7 +210,7 @@ def test_a_snapshot_carries_whose_sessions_they_are() -> None:
     assert replica.knows(own[0], 1)
     other.sessions.reset()
     for chunk in replica.sessions.snapshot():
-        other.sessions.restore(bytes(chunk))
+        other.sessions.restore_chunk(bytes(chunk))
     other.index = replica.index
 
     for one in (replica, other):
@@ -362,7 +362,7 @@ def test_a_snapshot_carries_the_time_and_how_long_sessions_live() -> None:
     restored = Replica()
     restored.sessions.reset()
     for chunk in chunks:
-        restored.sessions.restore(chunk)
+        restored.sessions.restore_chunk(chunk)
 
     assert restored.sessions.time == 50
     restored.index, restored.now = replica.index, 60
@@ -449,6 +449,6 @@ def test_a_copy_of_a_command_gets_the_same_result_after_a_snapshot() -> None:
 
     restored.sessions.reset()
     for chunk in replica.sessions.snapshot():
-        restored.sessions.restore(chunk)
+        restored.sessions.restore_chunk(chunk)
 
     assert restored.sessions.known_result(sent) == result

@@ -109,7 +109,7 @@ def copied(machine: Sessions) -> Sessions:
     other = new_machine()
     other.reset()
     for chunk in machine.snapshot():
-        other.restore(chunk)
+        other.restore_chunk(chunk)
     return other
 
 

@@ -54,4 +54,4 @@ class PartialSessions(sessions.Sessions):
 
     def _restore_own(self, chunk: bytes) -> None:
         self._restores_sessions = True
-        self.restore(chunk)
+        self.restore_chunk(chunk)
