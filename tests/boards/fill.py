@@ -30,6 +30,7 @@ START_MS = 5000
 KEY, VALUE = "key-%03d", b"." * 93
 PAUSE_MS = 50  # between two writes
 SETTLE_MS = 3000
+FULL_LOOKS = 5  # An app's own writes can hide a small store's keys from a single look.
 OWN = 4400  # bytes in use before the node comes (micropython/memory.py)
 
 APPS = ("leader_led", "lock", "shared_settings", "traffic_light", "everything")
@@ -100,15 +101,17 @@ def _live(world: World, boards: list[Watched], file: Path) -> Filled:
             callers.sleep(SETTLE_MS)
             look()
         fill_up(file)
-        callers.sleep(SETTLE_MS)
-        look()
+        for _ in range(FULL_LOOKS):
+            callers.sleep(SETTLE_MS)
+            look()
 
     world.timeline.run_until(START_MS)
     caller = Caller(world, write)
     while not caller.is_done:
         world.timeline.run_until(world.timeline.now + SETTLE_MS)
     memories = [watched.memory for watched in boards]
-    return Filled(*found, max(memory.most for memory in memories), memories[0].all)
+    most = max(memory.most for memory in memories)
+    return Filled(found[0], max(found[1:]), most, memories[0].all)
 
 
 def fill_up(file: Path) -> None:
