@@ -110,7 +110,7 @@ class _Scan:
         session, number = struct.unpack_from(">II", known, 4)
         self._newest[session] = number
 
-    def restore(self, chunk: "bytes | bytearray") -> None:
+    def restore_chunk(self, chunk: "bytes | bytearray") -> None:
         """Take a chunk of the snapshot (sessions.py and machines.py in state/ have the format)."""
         if self._is_in_sessions:
             self._is_in_sessions = len(chunk) > CLOCK_BYTES
