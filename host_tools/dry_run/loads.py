@@ -99,7 +99,7 @@ class Loads:
                 self._findings.add_warning(place, text)
 
         run.sleep = skippable
-        if run.IS_RESUMABLE:
+        if run.life.ahead_s:
             watch_steps(run, run.taking.ttl_s, warn)
 
     def _note_level(self, pin: int, level: int | None) -> None:
@@ -121,7 +121,7 @@ class Loads:
         task, stack = asyncio.current_task(), tuple(callers())
         self.rounds[stack] += 1
         self._count(seconds)
-        if (run := self._runs.get(task)) and run.IS_RESUMABLE and run.mask() and stack:
+        if (run := self._runs.get(task)) and run.life.ahead_s and run.job.owned() and stack:
             self._outside_ms[task] += math.ceil(1000 * seconds)
             if self._outside_ms[task] > 1000 * run.taking.ttl_s:
                 self._findings.add_warning(stack[0], OUTSIDE)

@@ -15,7 +15,7 @@ RUNNING, DONE, CUT, FAILED, MISSED = "running", "done", "cut", "failed", "missed
 SKIPPED, STOPPED = "skipped", "stopped"
 RESULTS = DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED
 POLL_MS = 1000
-MODULES = "raft.app.locks.locking", "raft.app.locks.job", "raft.app.schedules.run"
+MODULES = "raft.app.locks.locking", "raft.app.locks.job", "raft.app.schedules.life"
 MAX_MISSED = 10_000  # that are listed at a time
 
 Function = Callable[..., Awaitable[object]]
@@ -156,27 +156,25 @@ class Runs:
         schedule.add(boot, instance)
         if instance.shared:
             self.shared_locks.add(instance.shared.job.key.decode())
-        lock, jobs, run = map(boot.importer.module, MODULES)
+        lock, jobs, lives = map(boot.importer.module, MODULES)
 
         @wraps(function)
         async def watched(argument: Any) -> None:
             call, start_ms = self._start(schedule, boot.board.id, argument), boot.loop.now()
-            result = CUT
+            result, life = CUT, argument.life
             try:
                 await function(argument)
-                is_whole = argument.state != run.ENDED and not argument.shortfall
-                is_whole = is_whole and (not argument.replay or argument.replay.is_complete())
-                if argument.taking.state == lock.HELD and is_whole:
-                    result = RUNNING if argument.doubts else DONE
+                if argument.taking.state == lock.HELD and life.phase != lives.ENDED:
+                    result = RUNNING  # `update` gets the result from the firmware.
             except Exception as e:
-                is_cut = isinstance(e, lock.LockLost | jobs.GiveWay) or argument.state == run.ENDED
+                is_cut = isinstance(e, lock.LockLost | jobs.GiveWay) or life.phase == lives.ENDED
                 result = CUT if is_cut else FAILED
                 raise
             finally:
                 call.is_over = True
-                if argument.short_result in (SKIPPED, STOPPED):
-                    result = FAILED if argument.error else argument.short_result
-                elif argument.detour:
+                if life.result in (SKIPPED, STOPPED):
+                    result = life.result
+                elif life.detour:
                     result = FAILED
                 call.run.seconds += (boot.loop.now() - start_ms) / 1000
                 if call.run.result != DONE:
@@ -216,7 +214,7 @@ class Runs:
         if run.result != DONE:  # a run is also resumed if only the record of its end was lost
             run.result = RUNNING
         run.boards.append(board)
-        if argument.IS_RESUMABLE:
+        if argument.life.ahead_s:
             watch_steps(argument, schedule.ttl_s, schedule.warnings.add)
         now_s, is_requested = schedule.now_s(), schedule.is_requested
         schedule.calls.append(Call(run, board, argument, schedule.record, now_s, is_requested))

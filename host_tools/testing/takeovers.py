@@ -21,14 +21,15 @@ CHANGED = (
 
 
 def watch_steps(run: Any, ttl_s: int, warn: Callable[[str], None]) -> None:
-    """Warn within each step of the firmware's ResumableRun at which a takeover would cut it."""
+    """Warn within each step of the firmware's Run at which a takeover would cut it."""
     sleep, takeovers, sleepers = run.sleep, Takeovers(ttl_s), 0
 
     @wraps(sleep)
     async def watched(seconds: float, repeat: bool | None = None) -> None:
         nonlocal sleepers
         if not sleepers and isinstance(seconds, int | float) and 0 <= seconds < ledger.ALL_DONE_S:
-            takeovers.add_step(run.mask(), repeat, int(1000 * seconds))
+            mask = sum(1 << output.number for output in run.job.owned())
+            takeovers.add_step(mask, repeat, int(1000 * seconds))
         for text in [OVERLAP] if sleepers else takeovers.warnings:
             warn(text)
         sleepers += 1

@@ -43,3 +43,15 @@ def test_a_driver_assigns_only_what_the_core_allows():
     for owner in "core", "core.recovery":
         for file, names in assignments_to(owner).items():
             assert file.startswith(exempt) or names <= allowed, file
+
+
+def test_only_the_life_and_its_parts_change_a_life():
+    parts = "life", "takeover", "replay", "losses", "detour"
+
+    assert set(assignments_to("life")) == {f"raft/app/schedules/{part}.py" for part in parts}
+
+
+def test_a_run_is_changed_only_by_events():
+    assert assignments_to("run") == {
+        "raft/app/schedules/resume.py": {"stored_place", "stored_tally"}
+    }

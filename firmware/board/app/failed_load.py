@@ -3,13 +3,15 @@
 The board's relay may be dead, so the board gives way first. If the job comes back and the proof is
 still missing, the load has failed. The board then keeps the job for the outputs that can *stand
 in*: those with a proof by the same sensor, as other zones have, or else all with `stands_in=True`,
-such as two pumps. Any other output may depend on the failed load, and stays off.
+such as two pumps. Any other output may depend on the failed load, and stays off. A run only gets
+the event, and its life decides (raft/app/schedules/detour.py).
 
 A board that has lacked proof and gets it again says so at `_proof/PIN/LOCK`, as the padded list
 [1, a random number, the pins that were on]. The others then stop reporting those pins.
 """
 
-from raft.app.locks.job import GiveWay
+from raft.app.locks.job import UNPROVED
+from raft.app.schedules.life import NO_PROOF, PROOF
 from raft.interpreter import draw, sleep_ms, ticks_diff, ticks_ms
 from raft.requests import ClusterError
 from raft.state.kv import MAX_KEY
@@ -20,9 +22,8 @@ if TYPE_CHECKING:
     from board.app.outputs import Output
     from board.app.proof import Proof
     from raft.app.locks.job import Job
-    from raft.app.schedules.run import Run
+    from raft.app.schedules.detour import Load
 
-REASON = "pin %d has no proof that its load runs"
 REPAIR_SIZE, REPAIR_MS = 32, 2000
 POLL_MS = 20
 RELEASE_MS = 2000  # within which a board that gives way has given its lock back
@@ -34,18 +35,21 @@ def give_up(proof: "Proof", unproved_ms: int) -> None:
     """The output has been on for that long without proof."""
     output, has_lacked = proof.output, bool(proof.lacking)
     runs = [job.run for job in output.owners if job.run]
-    note_lack(proof, _newcomers(runs[0]) if runs else 0)
     if not runs:
+        note_lack(proof, 0)
         return _give_up_output(proof, has_lacked)
+    wanted = _mask(runs[0].job.owned())
+    note_lack(proof, wanted & ~runs[0].life.earlier or wanted)
     for run in runs:
-        run.lacking |= _suspects(proof, _newcomers(run))
-        if run.IS_RESUMABLE and not run.detour and run.job.schedule.left_run != run.number:
-            run.lost_ms += unproved_ms
-            _end(run, REASON % output.number)  # Another board does the rest.
-        else:
-            go_around(proof, run, _newcomers(run))
-    if not any([run.detour for run in runs]):
+        run.report(NO_PROOF, load_of(proof), unproved_ms)
+    if not any([run.life.detour for run in runs]):
         output.rest()
+
+
+def load_of(proof: "Proof") -> "Load":
+    output = proof.output
+    masks = _mask(_stand_ins(proof)), _mask(output.job.outputs), _proved(proof)
+    return (output.number,) + masks + (output.max_on_ms or MAX_STEP_MS,)
 
 
 def note_lack(proof: "Proof", newcomers: int) -> None:
@@ -59,10 +63,10 @@ def note_lack(proof: "Proof", newcomers: int) -> None:
 def note_repair(proof: "Proof") -> None:
     """It has proof while its output is on."""
     job = proof.output.job
-    active = _mask([one for other in job.node.known_jobs.values() for one in other.outputs], True)
+    active = _mask(job.neighbours(), True)
     for owner in proof.output.owners:
-        if owner.run and not (owner.run.detour or owner.run.lacking & ~active):
-            owner.run.lacking = 0
+        if owner.run:
+            owner.run.report(PROOF, active)
     if proof.lacking & active:
         value = padded((1, draw(1, 9999999), proof.lacking & active), REPAIR_SIZE)
         proof.lacking &= ~active
@@ -91,16 +95,13 @@ def _mask(outputs: list, is_active: bool = False) -> int:
     return sum([1 << one.number for one in outputs if one.is_active or not is_active])
 
 
-def _newcomers(run: "Run") -> int:
-    """The outputs of its step that no earlier step has had, or else all of them."""
-    mask = _mask(run.job.owned())
-    return mask & ~run.steps[1] or mask
-
-
 def _suspects(proof: "Proof", newcomers: int) -> int:
     """A pump has no flow behind a dead valve either, unless that valve has a proof of its own."""
-    proved = _mask([one.output for one in proof.output.job.node.proofs])
-    return 1 << proof.output.number | newcomers & ~proved
+    return 1 << proof.output.number | newcomers & ~_proved(proof)
+
+
+def _proved(proof: "Proof") -> int:
+    return _mask([one.output for one in proof.output.job.node.proofs])
 
 
 def _stand_ins(proof: "Proof") -> list:
@@ -120,63 +121,6 @@ def _are_alike(one: "Proof", other: "Proof") -> bool:
     return bool(one.stands_in and other.stands_in)
 
 
-def _switch_off(output: "Output") -> None:
-    """The app still wants it on."""
-    owners, skipped_ms = output.owners, output.skipped_ms
-    output.rest()
-    output.owners, output.skipped_ms = owners, skipped_ms
-
-
-# A run
-
-
-def _end(run: "Run", reason: str) -> None:
-    run.error = GiveWay(reason)
-    run.stop(reason, "failed")
-
-
-def go_around(proof: "Proof", run: "Run", failed: int) -> None:
-    """The run fails, but goes on without the steps that have all of those outputs, if it can.
-
-    It can't after a lead time, which the outputs would need again.
-    """
-    reason, wanted = REASON % proof.output.number, run.job.owned()
-    is_shared = any([len(output.owners) > 1 for output in wanted])
-    is_alone = not _mask(proof.output.job.outputs) & ~failed
-    run.fall_short(reason)
-    is_first, run.detour = not run.detour, run.detour + (failed,)
-    if run.steps[2] or is_shared or is_alone:
-        return _end(run, reason)
-    run.error = GiveWay(reason)
-    for output in wanted:
-        _switch_off(output)
-    if is_first:
-        run.job.node.beside("proof", _steer, proof, run)
-
-
-async def _steer(proof: "Proof", run: "Run") -> None:
-    """Switch for the run, whose own `on()` has no effect now. A failed step passes with all off."""
-    job, stand_ins, working_at = run.job, _mask(_stand_ins(proof)), ticks_ms()
-    while job.run is run and run.has_locks():
-        wanted = job.owned()
-        mask = _mask(wanted)
-        if any([mask & failed == failed for failed in run.detour]):
-            for output in wanted:
-                if output.is_active and len(output.owners) == 1:
-                    _switch_off(output)
-        elif mask & stand_ins:
-            working_at = ticks_ms()
-            for output in wanted:
-                if not (output.is_active or run.replay and run.replay.holds_back(output)):
-                    output.switch_on()
-        elif mask:
-            return _end(run, run.shortfall)
-        # The function may wait for what only the failed load can bring about.
-        if ticks_diff(ticks_ms(), working_at) > (proof.output.max_on_ms or MAX_STEP_MS):
-            return _end(run, run.shortfall)
-        await sleep_ms(POLL_MS)
-
-
 # An exclusive job, or a lock around a block
 
 
@@ -188,14 +132,14 @@ def _give_up_output(proof: "Proof", has_lacked: bool) -> None:
     is_needed = any([one.owners for one in others])
     # With `rotate`, a board gets its turn again although other boards have proof.
     if not others or output.job.rotates and not (has_lacked and is_needed):
-        output.taking.give_way(REASON % output.number)
+        output.taking.give_way(UNPROVED % output.number)
     elif has_lacked and (is_needed or proof.bar_ms < MAX_BAR_MS):
         proof.bar_ms = min(max(FIRST_BAR_MS, 2 * proof.bar_ms), MAX_BAR_MS)
         _bar(proof, True)
         return output.job.node.beside("proof", _keep_off, proof)
     else:
         proof.bar_ms = 0
-        output.taking.give_way(REASON % output.number)
+        output.taking.give_way(UNPROVED % output.number)
         output.job.node.beside("proof", _end_pause, output.job)
     output.rest()
 
@@ -228,7 +172,7 @@ def _bar(proof: "Proof", is_failed: bool) -> None:
     for one in output.job.outputs:
         if is_failed and (one is output or output.owners and (is_mixed or one not in stand_ins)):
             if not one.bars:
-                _switch_off(one)
+                one.suspend()
             one.bars |= bit
         elif one.bars & bit:
             one.bars -= bit

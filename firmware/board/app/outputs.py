@@ -5,7 +5,11 @@ import asyncio
 import machine
 
 from raft.app.locks.locking import LockLost
-from raft.interpreter import MAY_REST, sleep_ms
+from raft.interpreter import sleep_ms
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.app.locks.job import Job
 
 POLL_MS = 100
 
@@ -21,7 +25,7 @@ class Output:
     limits = None  # or limited.Limits
     max_on_ms = rest_ms = 0  # its `max_on_s` and `min_off_s`
     stops_job = True  # its `stop_on_overrun`
-    skipped_ms = 0  # for which it would have been on, while a resumed run is replayed
+    proof_ms = 0  # its `proof_s`, if it has a proof
     bars = 0  # a bit for each pin whose failed load keeps it off (failed_load.py)
 
     def __init__(self, guard, number: int, job, safe: int, active_low: bool) -> None:
@@ -43,7 +47,9 @@ class Output:
         RuntimeError if this board doesn't hold it, or if the lock is a schedule's and no run is on.
         """
         if level is None:
-            return self._safe ^ self._off ^ bool(self.is_active or self.owners and self._waits())
+            # A run may keep an output off for now, but its function sees what it has set.
+            is_wanted = self.owners and all([job.run for job in self.owners])
+            return self._safe ^ self._off ^ bool(self.is_active or is_wanted)
         try:
             callers = self.jobs_in(asyncio.current_task())
         except RuntimeError:  # in an interrupt or a thread
@@ -59,7 +65,7 @@ class Output:
         for job in callers or self.jobs_in(holder) or self._unknown_callers(holder):
             if job not in self.owners:
                 self.owners.append(job)
-        if not self._waits():
+        if any([not job.run or job.run.switch(self, True) for job in self.owners]):
             self.switch_on()
 
     def jobs_in(self, task) -> list:
@@ -74,10 +80,6 @@ class Output:
         if self.job.schedule or holder in holders:
             raise RuntimeError("pin %d can be switched on only during a run" % self.number)
         return [self.job]
-
-    def _waits(self) -> bool:
-        """Whether a resumed run keeps it off for now (raft/app/schedules/replay.py)."""
-        return all([job.run and job.run.defers(self) for job in self.owners])
 
     def switch_on(self) -> None:
         """Now, or when `min_off_s` allows it. Raises LockLost."""
@@ -119,13 +121,25 @@ class Output:
         for job in self.owners:
             if job.run and job not in callers:
                 job.run.fall_short("pin %d was switched off under it" % self.number)
-            elif MAY_REST and job.run and not self.is_active:
-                job.run.check_rests()
+            elif job.run:
+                job.run.switch(self, False)
         self.rest()
+
+    def lend(self, job: "Job", is_lent: int) -> None:
+        """Make that job an owner although its function hasn't switched it on, or end that."""
+        self.owners = [one for one in self.owners if one is not job] + [job] * bool(is_lent)
+        if not self.owners:
+            self.rest()
+
+    def suspend(self) -> None:
+        """Switch it off although its owners still want it on."""
+        owners = self.owners
+        self.rest()
+        self.owners = owners
 
     def rest(self) -> None:
         self._pin.value(self._safe)
-        self.owners, self.skipped_ms = [], 0
+        self.owners = []
         if self.limits:
             self.limits.switched_off(self.is_active)
         self.is_active = False

@@ -10,12 +10,14 @@ the output's time on. The proof may come after the step, unless another output m
 
 import machine
 
+from raft.app.schedules.life import DOUBT
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.requests import ClusterError
 from raft.state.counters import holder_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
+    from raft.app.schedules.detour import Load
     from raft.app.schedules.run import Run
 
 NO_PROOF, STUCK = "no_proof", "stuck"
@@ -43,7 +45,7 @@ class Proof:
         if not callable(proof):
             raise ValueError("proof is another pin or a function: %.20r" % (proof,))
         self.output, self._read, self._allowed_ms = output, proof, int(1000 * proof_s)
-        output.proof_ms = self._allowed_ms  # for raft/app/schedules/losses.py
+        output.proof_ms = self._allowed_ms
         self._is_stuck = False
         self._fault, self.jobs = "", []  # that it has reported, and to which jobs
         node.beside("proof", self._watch)
@@ -58,7 +60,7 @@ class Proof:
             off_ms = 0 if is_on else min(off_ms + passed_ms, self._allowed_ms)
             if runs and off_ms < self._allowed_ms:  # later, it is another board's doing
                 unproved_ms = 0
-                if is_on and (self.lacking or self._run and self._run.lacking):
+                if is_on and (self.lacking or self._run and self._run.life.lacking):
                     self._note_repair()
             elif is_on:
                 unproved_ms += min(passed_ms, 2 * POLL_MS)  # it may have gone on only just now
@@ -82,23 +84,11 @@ class Proof:
         self._weigh(True, 0, 0)
         give_up(self, unproved_ms)
 
-    def go_around(self, run: "Run") -> None:
-        """For a resumed run that has left a step without proof behind."""
-        from board.app.failed_load import go_around
+    def load(self) -> "Load":
+        """Describe its output for a run that has lacked the proof."""
+        from board.app.failed_load import load_of
 
-        if run.lacking >> self.output.number & 1:
-            go_around(self, run, run.lacking)
-
-    def note_step(self, run: "Run", repeat: "bool | None") -> None:
-        """Keep `run.steps`.
-
-        That has the outputs of its step, those of the steps before, whether it has had a lead time,
-        and whether this step may turn out to be one.
-        """
-        last, earlier, has_lead, may_lead = run.steps
-        mask = sum([1 << output.number for output in run.job.owned()])
-        has_lead |= bool(repeat or may_lead and last and mask != last == mask & last)
-        run.steps = mask, earlier | last * (mask != last), has_lead, repeat is None
+        return load_of(self)
 
     def note_pause(self) -> None:
         """A run has slept, perhaps for less than a poll."""
@@ -116,7 +106,7 @@ class Proof:
             run = self._run = runs_now[0]
         if run and run in runs_now:
             self._on_ms += passed_ms
-            self._newcomers = run.steps[0] & ~run.steps[1]
+            self._newcomers = run.life.mask & ~run.life.earlier
             self._owed_ms, self._beside = (self._owed_ms + passed_ms) * (not runs), active
         elif run and self._is_in_doubt():
             if (
@@ -134,7 +124,7 @@ class Proof:
         if run not in runs_now:
             self._run, self._on_ms, self._owed_ms = None, 0, 0
         if run:
-            run.doubts = run.doubts & ~(1 << output.number) | self._is_in_doubt() << output.number
+            run.report(DOUBT, 1 << output.number, self._is_in_doubt())
 
     def _runs(self) -> bool:
         try:

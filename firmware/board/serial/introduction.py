@@ -48,7 +48,7 @@ def introduce(node, events, deployed, wifi, counts):
 def _runs(jobs: dict) -> str:
     """Those that are going on, each as NAME/NUMBER/1 if it can be resumed, or with 0."""
     runs = [(job.key.decode(), job.run) for job in jobs.values() if job.run]
-    return "/".join(["%s/%d/%d" % (name, run.number, run.IS_RESUMABLE) for name, run in runs])
+    return "/".join(["%s/%d/%d" % (name, run.number, run.life.ahead_s > 0) for name, run in runs])
 
 
 def memory(node):

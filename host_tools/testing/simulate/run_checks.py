@@ -46,10 +46,10 @@ class RunChecks:
         if schedule.missed:
             self._warn(f"{name} misses runs without any fault: they last too long, or fail")
         for call in ended:
-            if call.run.result == CUT and (reason := printable(call.argument.shortfall)):
+            if call.run.result == CUT and (reason := printable(call.argument.life.reason)):
                 self._warn(f"runs of {name} are cut without any fault: {reason}")
-        for call in (call for call in ended if call.argument.IS_RESUMABLE):
-            unrecorded_s = call.run.seconds - call.argument.slept_ms / 1000
+        for call in (call for call in ended if call.argument.life.ahead_s):
+            unrecorded_s = call.run.seconds - call.argument.life.slept_ms / 1000
             if unrecorded_s > schedule.ttl_s:
                 self._warn(f"{name} can resume only the time that it spends in run.sleep()")
 
@@ -57,7 +57,7 @@ class RunChecks:
         first, ttl_s = self._first, self._schedule.ttl_s
         start = f"board {call.board} starts run {call.run.number} of {self._name}"
         if previous and previous.run is call.run and call.argument.done_s:
-            repeated_s = previous.argument.slept_ms / 1000 - call.argument.done_s
+            repeated_s = previous.argument.life.slept_ms / 1000 - call.argument.done_s
             if repeated_s > ttl_s:  # a board that stalls oversleeps, with its outputs off
                 self._report(DOUBLED, f"{start} again, and repeats {repeated_s:.0f} s of it")
             return

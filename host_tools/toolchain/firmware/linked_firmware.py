@@ -38,6 +38,7 @@ TIME_OF_DAY, DAILY, SNTP = (
 )
 SHARING, PACER = "raft.app.schedules.sharing", "raft.app.schedules.pacer"
 RESUME, INTERVAL = "raft.app.schedules.resume", "raft.app.schedules.interval"
+RUN = "raft.app.schedules.run"  # Only modules on demand import it.
 COUNTERS = "raft.state.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
 # Each is loaded and unloaded with the one module that imports it.
@@ -181,7 +182,7 @@ def heads(features: Features | None, board: Target) -> dict[str, list[str]]:
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof
         modules += ["raft.app.data.guarded"] * ("machine" in features.parts and not board.is_client)
-        modules += [SHARING] * ("lock" in features.timing) + [PACER] * bool(features.timing)
+        modules += [SHARING] * ("lock" in features.timing) + [PACER, RUN] * bool(features.timing)
         modules += [INTERVAL] * ("every_s" in features.timing)
         modules += ["raft.remote.catalog"] * ("page_catalog" in features.attributes)
         found[PROGRAM] = list(
@@ -213,6 +214,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     known |= {"MAY_PROVE": "proof" in used.output_options}
     known |= {"MAY_PASS_PROOF": "proof" in used.output_options or used.unpacks}
     known |= {"MAY_REST": "min_off_s" in used.output_options}
+    known |= {"MAY_RESUME": "resume" in used.timing}
     known |= {"MAY_ADD_MACHINE": "machine" in used.attributes}
     known |= {"MAY_USE_ESPNOW": board.uses_espnow, "MAY_JOIN": not board.is_offline}
     known |= {"IS_CLIENT": board.is_client, "USES_TLS": board.uses_tls}

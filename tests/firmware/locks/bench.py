@@ -46,8 +46,9 @@ class Events(list):
 
 
 class Output:
-    max_on_ms = skipped_ms = rest_ms = 0
+    max_on_ms = proof_ms = rest_ms = 0
     is_active = needs_rest = False
+    taking = True
 
     def __init__(self, job, *owners):
         self.number, self.owners = len(job.outputs), list(owners)
@@ -58,6 +59,8 @@ class Output:
 
     def rest(self):
         self.is_active = False
+
+    suspend = rest
 
     def is_resting(self):
         return self.needs_rest

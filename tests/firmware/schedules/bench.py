@@ -5,6 +5,7 @@ from unittest.mock import patch
 from raft.app.locks.job import Job
 from raft.app.schedules.declare import declare
 from raft.app.schedules.ledger import Record
+from raft.app.schedules.run import Run
 from raft.interpreter import sleep_ms
 from tests.firmware.locks.bench import having
 
@@ -43,6 +44,8 @@ async def paced_step(schedule):
     await sleep_ms(schedule.step_at_ms - schedule.job.node.events.uptime())
 
 
-def run_of(schedule, done_s=0, **fields):
+def run_of(schedule, done_s=0, shortfall="", **fields):
     record = record_of(result="running", booked_s=done_s + schedule.timing.ahead_s)
-    return having(schedule.run_type(schedule, record, schedule.job.taking), **fields)
+    run = having(Run(schedule, record, schedule.job.taking), **fields)
+    run.life.reason = shortfall
+    return run

@@ -25,6 +25,7 @@ MIDNIGHT = 20833 * DAY
 TICK_S, LATE_S, AHEAD_S, EPOCH = 6 * HOUR, 7 * HOUR, 10, 7
 DAILY = (6,), (12,), (6, 12)  # the settings, in hours
 INTERVALS = 6, 18
+LIFE = SimpleNamespace(wanted_s=20)
 JUMPS_S = -DAY, -TICK_S, TICK_S, DAY
 
 WORLD = {
@@ -95,7 +96,7 @@ def decided(world, seen):
     view.is_ready = world.is_ready and not world.run
     if world.run:
         number, result = world.run
-        view.run = SimpleNamespace(number=number, result=result, wanted_s=20, is_overdue=False)
+        view.run = SimpleNamespace(number=number, result=result, life=LIFE, is_overdue=False)
     action = decide(record, view, timing_of(world.setting))
     half = world._replace(memory=tuple(record.memory))
     new = half._replace(value=record.encoded(), run=world.run if is_own(record, view) else None)

@@ -27,7 +27,8 @@ def record_of(**fields):
 
 
 def run_of(**fields):
-    return SimpleNamespace(**{"number": 1, "result": "", "wanted_s": 30, "is_overdue": 0} | fields)
+    life = SimpleNamespace(wanted_s=30)
+    return SimpleNamespace(**{"number": 1, "result": "", "life": life, "is_overdue": 0} | fields)
 
 
 def check(timing, record, known, expected):

@@ -5,79 +5,58 @@ from types import SimpleNamespace
 
 import pytest
 
+from raft.app.schedules import life as lives
 from raft.app.schedules.leads import Leads
-from raft.app.schedules.replay import Replay
-from raft.app.schedules.run import ENDED, REPLAYING
+from raft.app.schedules.takeover import start_replay
 
 PINS = "abc"
 
 
-class Output:
-    max_on_ms = skipped_ms = 0
-    is_active, taking = False, True
-
-    def __init__(self, number):
-        self.number, self.owners = number, []
-
-    def rest(self):
-        self.is_active = False
-
-    def switch_on(self):
-        self.is_active = True
+def mask_of(pins):
+    return sum(1 << PINS.index(pin) for pin in pins)
 
 
 class Resumed:
-    """Has the part of ResumableRun that sleeps. steps: each (pins, seconds, repeat).
+    """Drives the life of a resumed run. steps: each (pins, seconds, repeat).
 
     The last board has recorded the step `index`, and booked `done_s` from that step's start.
     periods: each [pins, seconds] that were on.
     """
 
-    state, shortfall, sleepers, trail = REPLAYING, "", 1, 0
-    judged_ms = lacking = 0
-    detour = proofs = ()
-
     def __init__(self, steps, index, done_s, max_on_s=0):
-        self.job, self.slept_ms, self.periods = self, 1000 * done_s, []
-        self.done_s, self.lost_ms = done_s, 1000 * min(done_s, 10)
-        self.outputs = {pin: Output(number) for number, pin in enumerate(PINS)}
-        self.outputs["a"].max_on_ms = 1000 * max_on_s
-        lock = SimpleNamespace(outputs=[*self.outputs.values()])
-        self.taking = SimpleNamespace(ttl_s=10, observer=lock)
-        self.node = SimpleNamespace(known_jobs={b"lock": lock})
-        length_ms = 1000 * steps[index][1]
-        replay = Replay(self, (1, 1, index + 1, 0, length_ms, length_ms))
-        for self.step, (self.pins, seconds, repeat) in enumerate(steps, 1):
-            for pin, output in self.outputs.items():
-                output.is_active &= pin in self.pins
-            left_ms = replay.start_step(1000 * seconds, repeat)[1]
+        life = self.life = lives.Life(done_s, 10, True)
+        life.lost_ms, self.periods, self.mask = 1000 * min(done_s, 10), [], 0
+        outputs = [
+            SimpleNamespace(number=number, max_on_ms=1000 * limit_s, proof_ms=0, taking=True)
+            for number, limit_s in enumerate((max_on_s, 0, 0))
+        ]
+        trail, length_ms = 0, 1000 * steps[index][1]
+        for pins, *_ in steps[: index + 1]:
+            trail = 31 * trail + mask_of(pins)
+        place = 1, 1, index + 1, trail % lives.TRAIL_PRIME, length_ms, length_ms
+        start_replay(life, place, outputs, [], True)
+        self._report(lives.BEGIN)
+        for pins, seconds, repeat in steps:
+            self.mask = mask_of(pins)
+            self._report(lives.STEP, 1000 * seconds, repeat)
             for turn in count():
-                if not left_ms or self.state == ENDED:
+                if not life.left_ms or life.phase == lives.ENDED:
                     break
                 assert turn < 200, "the step never ends"
-                ms = replay.switch_on(left_ms)
-                self._note("".join(pin for pin in PINS if self.outputs[pin].is_active), ms // 1000)
-                left_ms -= replay.progress(ms, left_ms)
-        if self.state != ENDED:
-            replay.finish()
+                ms = min(life.left_ms, life.owed_ms or life.left_ms)
+                self._note("".join(pin for pin in PINS if life.pins & mask_of(pin)), ms // 1000)
+                self._report(lives.PASSED, ms, life.left_ms, 0)
+        self._report(lives.RETURNED)
+        self.shortfall = life.reason
+
+    def _report(self, *event):
+        wanted = self.mask | self.life.primers
+        lives.advance(self.life, event, wanted, self.life.pins & wanted, 0, 0)
 
     def _note(self, pins, seconds):
         if not self.periods or self.periods[-1][0] != pins:
             self.periods.append([pins, 0])
         self.periods[-1][1] += seconds
-
-    def owned(self):
-        return [one for pin, one in self.outputs.items() if pin in self.pins or one.owners]
-
-    def mask(self):
-        return sum(1 << output.number for output in self.owned())
-
-    def cut(self, reason):
-        if self.state != ENDED:
-            self.state, self.shortfall = ENDED, reason
-
-    def fall_short(self, reason):
-        self.shortfall = self.shortfall or reason
 
 
 def lead_s(periods, first, second):

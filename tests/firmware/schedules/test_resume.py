@@ -9,8 +9,9 @@ from raft.app.locks.job import GiveWay
 from raft.app.locks.locking import LockLost
 from raft.app.schedules.ledger import ALL_DONE_S
 from raft.app.schedules.losses import SHORT
-from raft.app.schedules.takeover import replay_of
-from tests.firmware.locks.bench import FULL, Output, assert_has, having
+from raft.app.schedules.resume import book
+from raft.app.schedules.takeover import take_over
+from tests.firmware.locks.bench import FULL, Output, having
 from tests.firmware.schedules.bench import leading, run_of
 
 
@@ -26,11 +27,11 @@ async def two_steps(run):
 
 async def pulse_at_the_end(run):
     await run.sleep(12)
-    run.defers(run.job.owned()[0])  # as `on()` does
+    run.switch(run.job.owned()[0], True)  # as `on()` does
 
 
 async def pulse_before_a_step(run):
-    run.defers(Output(run.job))
+    run.switch(Output(run.job), True)
     await run.sleep(30)
 
 
@@ -45,8 +46,8 @@ def test_progress_is_booked_ahead_and_the_place_is_stored_once(node, schedule):
 
     for _ in range(6):
         node.run(1.01)
-        node.finish(run.book(0))
-        wanted.append(run.wanted_s)
+        node.finish(book(run))
+        wanted.append(run.life.wanted_s)
 
     assert wanted == [10, 12, 12, 14, 14, 14] and node.sent.count(b"_step/a") == 2
     assert json.loads(node[b"_step/a"]) == [1, 1, 1, 0, 6000, 6000]
@@ -67,14 +68,14 @@ def test_a_board_gives_way_once_in_a_run(node, schedule, work, wanted_s):
     node.finish(first.perform(function))
     node.finish(second.perform(function))
 
-    assert_has(first, result="running", wanted_s=wanted_s)
+    assert (first.result, first.life.wanted_s) == ("running", wanted_s)
     assert second.result == "failed"
 
 
 def resumed(node, schedule, done_s, place):
     node[b"_step/a"] = json.dumps(place).encode()
     run = run_of(schedule, done_s, booked_s=99)
-    run.replay = node.finish(replay_of(run))
+    node.finish(take_over(run))
     return run
 
 
@@ -101,11 +102,11 @@ def resumed(node, schedule, done_s, place):
     ],
 )
 def test_where_a_run_goes_on(node, schedule, function, done_s, place, max_on_s, seconds, shortfall):
+    having(Output(schedule.job, schedule.job), max_on_ms=1000 * max_on_s)
     run = resumed(node, schedule, done_s, place)
-    having(Output(run.job, run.job), max_on_ms=1000 * max_on_s)
 
     assert node.seconds_for(run.perform(function)) == seconds
-    assert shortfall in run.shortfall and run.result == ("cut" if shortfall else "done")
+    assert shortfall in run.life.reason and run.result == ("cut" if shortfall else "done")
     assert shortfall or run.seconds() in (18, 20)
 
 
@@ -134,33 +135,34 @@ def test_the_records_must_prove_half_of_a_step(
     if tally:
         node[b"_again/a"] = json.dumps(tally).encode()
     node.faults[b"_again/a"] = [FULL] * is_full
+    Output(schedule.job, schedule.job).proof_ms = 1000 * proof_s
     for done_s in bookings:
         run = resumed(node, schedule, done_s, [1, 1, 1, 1, 30000, 30000])
-    Output(run.job, run.job).proof_ms = 1000 * proof_s
 
     node.finish(run.perform(lambda run: run.sleep(30)))
 
-    assert (run.result, run.seconds() - run.lost_ms // 1000) == (result, known_s)
+    assert (run.result, run.seconds() - run.life.lost_ms // 1000) == (result, known_s)
 
 
 def test_a_place_is_stored_only_after_the_tally(node, schedule):
-    run = having(run_of(schedule), _place=[1, 1, 1, 1, 30000, 30000])
+    run = run_of(schedule)
+    run.life.place = 1, 1, 30000, 30000
     node.faults[b"_again/a"] = [FULL]
 
-    node.finish(run.book(0))
+    node.finish(book(run))
     assert b"_step/a" not in node.sent
-    node.finish(run.book(0))
+    node.finish(book(run))
     assert b"_step/a" in node.sent
 
 
 def test_a_shortfall_is_stored_for_the_next_board(node, schedule):
     run = run_of(schedule)
-    node.finish(run.book(0))
+    node.finish(book(run))
     run.fall_short("dry")
-    node.finish(run.book(0))
-    node.finish(run.book(0))
+    node.finish(book(run))
+    node.finish(book(run))
 
-    assert resumed(node, schedule, 12, None).shortfall and node.sent.count(b"_again/a") == 3
+    assert resumed(node, schedule, 12, None).life.reason and node.sent.count(b"_again/a") == 3
 
 
 @pytest.mark.parametrize("outputs, result", [(1, "cut"), (0, "")])
@@ -168,18 +170,18 @@ def test_a_replay_may_not_wait_long_while_an_output_is_kept_off(node, schedule, 
     run = resumed(node, schedule, 5, None)
     node.start(run.perform(lambda run: asyncio.sleep(99)))
     node.run(0.1)
-    assert all(run.defers(Output(run.job, run.job)) for _ in range(outputs))
+    assert not any(run.switch(Output(run.job, run.job), True) for _ in range(outputs))
 
     for _ in range(11):
         assert not run.result
-        node.finish(run.book(0))
+        node.finish(book(run))
 
     assert run.result == result
 
 
 def test_a_marked_lead_time_is_repeated_before_the_pump_starts(node, schedule):
+    valve, pump, seen = Output(schedule.job, schedule.job), Output(schedule.job), []
     run = resumed(node, schedule, 6, [1, 1, 2, 34, 9000, 5000])
-    valve, pump, seen = Output(run.job, run.job), Output(run.job), []
 
     async def function(run):
         await run.sleep(4, repeat=True)
@@ -189,16 +191,16 @@ def test_a_marked_lead_time_is_repeated_before_the_pump_starts(node, schedule):
     node.start(run.perform(function))
     for _ in range(7):
         node.run(1.01)
-        node.finish(run.book(0))
+        node.finish(book(run))
         seen.append(valve.is_active + pump.is_active)
-        assert run.defers(pump) == (seen[-1] == 1)
+        assert run.switch(pump, True) == (seen[-1] == 2)
 
-    assert seen == [1, 1, 1, 2, 2, 2, 0] and not run_of(schedule).defers(pump)
+    assert seen == [1, 1, 1, 2, 2, 2, 0]
 
 
 def test_a_finished_step_that_has_been_lengthened_is_no_overrun(node, schedule):
+    valve = having(Output(schedule.job, schedule.job), max_on_ms=5000)
     run = resumed(node, schedule, 6, [1, 1, 2, 31, 9000, 5000])
-    valve = having(Output(run.job, run.job), max_on_ms=5000)
 
     async def function(run):
         await run.sleep(60)

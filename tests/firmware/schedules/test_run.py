@@ -7,8 +7,10 @@ import pytest
 from raft.app.locks.job import Job
 from raft.app.locks.locking import LockLost
 from raft.app.schedules.run import MAX_STOPS
-from tests.firmware.locks.bench import Output, assert_has, having
+from tests.firmware.locks.bench import Output, having
 from tests.firmware.schedules.bench import held, leading, record_of, run_of
+
+STOPPED = record_of(result="stopped")
 
 
 def doing(action):
@@ -31,9 +33,8 @@ def throw(error):
         (0, lambda run: run.fall_short("dry"), "cut", "dry"),
         (0, lambda run: run.skip("wet"), "skipped", "wet"),
         (0, lambda run: run.skip(""), "skipped", "the app has skipped it"),
-        (0, lambda run: run.stop("why", "stopped"), "stopped", "why"),
+        (0, lambda run: run.follow(STOPPED), "stopped", "it was stopped on request"),
         (5, lambda run: run.skip("wet"), "cut", "wet"),
-        (5, id, "cut", "nothing was left to resume"),
     ],
 )
 def test_the_result(node, done_s, action, result, shortfall):
@@ -42,7 +43,7 @@ def test_the_result(node, done_s, action, result, shortfall):
     task = node.start(run.perform(doing(action)))
     node.run(3)
 
-    assert_has(run, result=result, shortfall=shortfall)
+    assert (run.result, run.life.reason) == (result, shortfall)
     assert not task.cancelling()
 
 
@@ -54,7 +55,7 @@ def test_the_result(node, done_s, action, result, shortfall):
         (lambda run: run.taking.lose(""), LockLost),
         (lambda run: run.job.taking.lose(""), LockLost),
         (lambda run: run.taking.lose("") or 1 / 0, ZeroDivisionError),
-        (lambda run: run.taking.lose("") or run.stop("why", "cut"), asyncio.CancelledError),
+        (lambda run: run.taking.lose("") or run.follow(STOPPED), asyncio.CancelledError),
     ],
 )
 def test_an_interrupted_run_has_no_result(node, action, error):
@@ -97,7 +98,7 @@ def test_when_a_run_is_overdue(node, sleeps, longest_s, limit_s):
         node.finish(run.sleep(seconds))
 
     for node.loop.now_s in limit_s, limit_s + 1:
-        node.finish(run.book(longest_s))
+        run.check_length(longest_s)
         assert run.is_overdue == (node.time > limit_s)
 
 
@@ -107,11 +108,15 @@ def test_when_a_run_is_overdue(node, sleeps, longest_s, limit_s):
 )
 def test_a_sleep_beside_a_resting_output_is_short(node, is_active, needs_rest, seconds, is_short):
     run = run_of(leading(node))
-    having(Output(run.job, run.job), is_active=is_active, needs_rest=needs_rest)
+    output = having(Output(run.job, run.job), is_active=is_active, needs_rest=needs_rest)
 
-    node.finish(run.sleep(seconds))
+    async def nap(run, seconds):
+        await run.sleep(seconds)
+        output.needs_rest = False
 
-    assert bool(run.shortfall) == is_short
+    node.finish(run.perform(lambda run: nap(run, seconds)))
+
+    assert run.result == ("cut" if is_short else "done")
 
 
 @pytest.mark.parametrize("seconds", ["5", 1e9, float("nan")])
@@ -128,7 +133,7 @@ def test_a_declared_length_replaces_the_estimate(node, seconds, done_s):
     run.expect(seconds)
 
     for node.loop.now_s in seconds, seconds + 2:
-        node.finish(run.book(5))
+        run.check_length(5)
         assert run.is_overdue == (node.time > seconds)
 
 

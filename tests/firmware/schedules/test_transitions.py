@@ -16,7 +16,7 @@ def test_a_run_starts_only_if_that_was_recorded_in_time(node, fault, is_cut):
 
     node.finish(start_run(schedule, None, record))
 
-    assert (schedule.view.run and bool(schedule.view.run.shortfall)) == is_cut
+    assert (schedule.view.run and bool(schedule.view.run.life.reason)) == is_cut
 
 
 @pytest.mark.parametrize(

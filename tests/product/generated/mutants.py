@@ -1,7 +1,7 @@
 REPLAY, TAKEOVER = "raft.app.schedules.replay", "raft.app.schedules.takeover"
 _NO_PLACE = (
     (TAKEOVER, "if not (place and", "if not (False and"),
-    (TAKEOVER, "run.slept_ms - place[4] > 1000 * run.taking.ttl_s", "run.done_s >= ALL_DONE_S"),
+    (TAKEOVER, "life.slept_ms - place[4] > ttl_ms", "life.done_s >= ALL_DONE_S"),
 )
 _OVERRUN_IS_FORGOTTEN = "raft.app.schedules.run", "if taking.is_abandoned:", "if False:"
 
@@ -19,7 +19,7 @@ class Mutant:
 GENERATED_MUTANTS = {
     "borrowed-pump-stays-on": Mutant(
         "borrows", "outside a run",
-        ("raft.app.locks.job", "jobs = self.node.known_jobs.values()", "jobs = [self]"),
+        ("raft.app.locks.job", "in self.neighbours() if", "in self.outputs if"),
     ),
     "stray-task-switches-on": Mutant(
         "stray task&storm", "outside a run",
@@ -27,11 +27,11 @@ GENERATED_MUTANTS = {
     ),
     "overrun-is-resumed": Mutant(
         "overrun&resume=True", "after an overrun",
-        _OVERRUN_IS_FORGOTTEN, (REPLAY, "0 < output.max_on_ms < output.skipped_ms", "False"),
+        _OVERRUN_IS_FORGOTTEN, (REPLAY, "0 < output.max_on_ms < on_ms + ms", "False"),
     ),
     "hang-is-resumed": Mutant(
         "hang&resume=True", "no further run",
-        _OVERRUN_IS_FORGOTTEN, (REPLAY, "self._stuck_polls += 1", "pass"),
+        _OVERRUN_IS_FORGOTTEN, (REPLAY, "self._stuck_s += 1", "pass"),
     ),
     "place-is-a-sum-of-seconds": Mutant(
         "takeover", "pin",
@@ -39,12 +39,12 @@ GENERATED_MUTANTS = {
     ),
     "trail-is-not-compared": Mutant(
         "steps=(Step(type='zone if set&takeover", "pin",
-        (REPLAY, "run.trail != self._trail", "False"),
+        (REPLAY, "life.trail != self._trail", "False"),
     ),
     "parallel-sleeps-are-resumed": Mutant(
         "parallel&takeover", "pin",
-        ("raft.app.schedules.resume", "if self.sleepers:", "if False:"),
-        (REPLAY, "if run.sleepers > 1:", "if False:"), *_NO_PLACE,
+        ("raft.app.schedules.life", "if life.sleepers:", "if False:"),
+        (REPLAY, "if life.sleepers > 1:", "if False:"), *_NO_PLACE,
     ),
     "lead-time-is-skipped": Mutant(
         "lead'&takeover", "lead time",

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 POLL_MS = 1000
 TRY_S = 5  # A board that leaves a run to the others pauses for at least twice as long.
 REASON_CHARACTERS = 60  # in the status
+UNPROVED = "pin %d has no proof that its load runs"
 
 
 class GiveWay(Exception):
@@ -77,7 +78,7 @@ class Job:
     holders: tuple = ()  # see turns.py
     benched = strikes = 0  # the turns that it still sits out, and that it got for its last failure
     failed_ms = 0  # the uptime then
-    _left_run = 0  # the last run that it has left to other boards
+    left_run = 0  # the last run that it has left to other boards
     fault = ""  # see board/app/proof.py
     # holds.py writes these: its holds, when each ends here, their value, the longer pause, and when
     # it counts them down next. The last is 0 once this board has taken the lock.
@@ -117,10 +118,14 @@ class Job:
     def is_unstable(self, now_ms: int) -> bool:
         return self.unstable_until > now_ms + UNSTABLE_MS
 
+    def neighbours(self) -> list:
+        """All outputs of its board."""
+        jobs = self.node.known_jobs.values()
+        return [output for job in jobs for output in job.outputs]
+
     def owned(self) -> list:
         """The outputs that it has switched on, whichever lock guards them."""
-        jobs = self.node.known_jobs.values()
-        return [output for job in jobs for output in job.outputs if self in output.owners]
+        return [output for output in self.neighbours() if self in output.owners]
 
     def begin_work(self, run) -> None:
         self.run, self.task = run, asyncio.current_task()
@@ -216,7 +221,7 @@ class Job:
 
     def leave_run(self, number: int) -> bool:
         """Whether this board leaves that run to the others, which it does once."""
-        is_first, self._left_run = self._left_run != number, number
+        is_first, self.left_run = self.left_run != number, number
         self.pause_s = max(self.pause_s, TRY_S)
         return is_first
 

@@ -9,8 +9,8 @@ How each of the seven rules in manual/limits.md is kept:
    would have passed.
 3. A run books its progress ahead, and records its step with a checksum of the outputs so far.
    `replay.py` brings the function back there, and `leads.py` keeps account of the lead times.
-4. Whatever costs an output its time gives the run a *shortfall*, and such a run ends as `cut`.
-   `losses.py` judges what takeovers have cost, and carries a shortfall to the next board.
+4. Whatever costs an output its time makes the run `cut` (`life.py`). `losses.py` judges what
+   takeovers have cost, and the run's tally carries that to the next board.
 5. A schedule takes a shared lock only if its record has waited longest. All boards read the same
    records, so no queue is stored.
 6. A board reads the holds after it has been granted a lock, and then each second.
@@ -22,7 +22,17 @@ except on a client board that sleeps.
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
+    from typing import Protocol
+
     from raft.app.schedules.daily import Daily
     from raft.app.schedules.interval import Interval
 
     Timing = Daily | Interval
+
+    class GuardedOutput(Protocol):
+        """What a resumed run reads of an output (board/app/outputs.py)."""
+
+        number: int
+        max_on_ms: int
+        proof_ms: int
+        taking: object

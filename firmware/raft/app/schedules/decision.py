@@ -78,7 +78,7 @@ def _update_orders(record: "Record", view: "View") -> None:
 
 
 def _follow_run(record: "Record", run: "Run", wait_ms: "int | None") -> None:
-    record.booked_s = run.wanted_s
+    record.booked_s = run.life.wanted_s
     if run.result:
         _end(record, run.result)
     elif run.is_overdue or (wait_ms or 0) < -OVERDUE_MS:

@@ -2,8 +2,8 @@
 
 from raft.app.locks.job import job_of
 from raft.app.schedules.ledger import PREFIX
+from raft.app.schedules.life import BOOKINGS
 from raft.app.schedules.pacer import TASK_NAME, pace
-from raft.app.schedules.run import Run
 from raft.app.schedules.schedule import Schedule
 from raft.interpreter import MAY_USE_CLOCK
 from raft.state.kv import MAX_KEY
@@ -20,11 +20,12 @@ def declare(
     if (at is None) == (every_s is None) or at is None and days is not None:
         raise ValueError("a schedule takes either at= and perhaps days=, or every_s=")
     job = _free_job(node, name.encode(), late_s, ttl_s)
-    run_type = _run_type(resume, ttl_s)
+    if resume and ttl_s < BOOKINGS:
+        raise ValueError("with resume=, ttl_s is at least %d" % BOOKINGS)
     timing = _timing(node, at, days, every_s, late_s, ttl_s if resume else 0)
     shared = None if lock == name else _sharing(node, lock, ttl_s)
     when = every_s if at is None else (at, days)
-    job.schedule = Schedule(job, when, timing, run_type, shared, ttl_s, _pacer(node))
+    job.schedule = Schedule(job, when, timing, shared, ttl_s, _pacer(node))
     job.rotates = rotate
     if shared:
         shared.job.sharers += (job.schedule,)
@@ -39,16 +40,6 @@ def _pacer(node: "JobNode") -> list:
     sleepers: list = []
     node.beside(TASK_NAME, pace, node, sleepers)
     return sleepers
-
-
-def _run_type(resume, ttl_s: int):
-    if not resume:
-        return Run
-    from raft.app.schedules.resume import BOOKINGS, ResumableRun
-
-    if ttl_s < BOOKINGS:
-        raise ValueError("with resume=, ttl_s is at least %d" % BOOKINGS)
-    return ResumableRun
 
 
 def _timing(node, at, days, every_s, late_s: int, ahead_s: int):

@@ -103,7 +103,7 @@ def _note_run(entries: memoryview, record: "Record", run: "Run | None", times: t
         # Both terms are rounded, and the first is up to a second old. No run starts early.
         utc = utc and max(utc, record.due)
     if run:
-        seconds = max(0, seconds - (run.lost_ms + 500) // 1000)
+        seconds = max(0, seconds - (run.life.lost_ms + 500) // 1000)
     code = RESULTS.index(record.result)
     seconds *= record.result != "running"  # if its board fails, its length stays unknown
     _put_first(entries, is_new, record.number, code, record.board, utc, stamp, seconds, reason)
@@ -123,7 +123,7 @@ def _lock_pause(record: "Record") -> bytes:
 
 def _reason(run: "Run", record: "Record") -> bytes:
     usual = "it was resumed at %d s" % run.done_s if run.done_s and record.result == "done" else ""
-    return (run.shortfall or (repr(run.error) if run.error else usual)).encode()
+    return (run.life.reason or (repr(run.error) if run.error else usual)).encode()
 
 
 def _longest_s(value: memoryview) -> int:

@@ -10,7 +10,7 @@ from raft.app.locks.job import POLL_MS, hold
 from raft.app.schedules.decision import START, WAIT, decide, is_own
 from raft.app.schedules.ledger import MEMORY_PREFIX, MEMORY_SIZE, NO_MEMORY, PREFIX, Record
 from raft.app.schedules.view import View
-from raft.interpreter import IS_CLIENT, MAY_READ_SENSORS, MAY_USE_CLOCK
+from raft.interpreter import IS_CLIENT, MAY_READ_SENSORS, MAY_RESUME, MAY_USE_CLOCK
 from raft.requests import ClusterError
 from raft.state.counters import holder_in
 from raft.state.padded import fields_in, padded
@@ -35,7 +35,7 @@ class Schedule:
     """See `Node.schedule`.
 
     when: its arguments `every_s`, or `at` and `days`. timing: reads those (interval.py, daily.py).
-    run_type: run.Run, or a subclass. shared: the sharing.Sharing of its `lock=`, or None.
+    shared: the sharing.Sharing of its `lock=`, or None.
     record: the latest that this board has read. pacer: the sleepers of `pacer.pace`.
     """
 
@@ -47,7 +47,6 @@ class Schedule:
     _is_wait_over = False  # whether that wait has ended without the value
     longest_s = history_ms = 0  # see recorder.py
     _unplanned_run = 0  # the last run that this board has left to others, for a bad setting
-    left_run = 0  # the last run that this board has left to others, by giving way
     reported: "tuple | None" = None  # the outcome that the history has
 
     def __init__(
@@ -55,7 +54,6 @@ class Schedule:
         job: "Job",
         when: "tuple | float | Callable[[], float]",
         timing: "Timing",
-        run_type: "type[Run]",
         shared: "Sharing | None",
         ttl_s: int,
         pacer: list,
@@ -64,7 +62,7 @@ class Schedule:
         self.name = job.key.decode()
         self.view = View(job.node.id)
         self.record = Record(None)
-        self.run_type, self.pacer = run_type, pacer
+        self.pacer = pacer
         self._sleepers: list = []
 
     def __call__(self, function: "Callable[[Run], Awaitable]") -> "Callable[[Run], Awaitable]":
@@ -155,7 +153,11 @@ class Schedule:
         if not (run.has_locks() or run.note_overrun()):
             self.view.run = None  # The next holder resumes it, or records it as cut.
         elif is_recorded:
-            await run.book(self.longest_s)
+            run.check_length(self.longest_s)
+            if MAY_RESUME and self.timing.ahead_s:
+                from raft.app.schedules.resume import book
+
+                await book(run)
         elif run.result:
             await self._finish(run)
         else:

@@ -1,4 +1,4 @@
-"""Reads where the last board has left a run, and counts what that has cost (losses.py).
+"""Gives a resumed run its first state, from what the last board has stored.
 
 This is apart from replay.py, which stays in the heap for as long as the resumed run lasts.
 """
@@ -10,44 +10,71 @@ from raft.app.schedules.ledger import (
     NO_TALLY,
     OVERLAP,
     PLACE_PREFIX,
-    TALLY_SIZE,
 )
-from raft.state.padded import fields_in, padded
+from raft.app.schedules.life import end, fall_short
+from raft.app.schedules.resume import store_tally
+from raft.interpreter import MAY_PROVE
+from raft.loader import keep
+from raft.state.padded import fields_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.app.schedules.replay import Replay
-    from raft.app.schedules.resume import ResumableRun
+    from typing import Sequence
+
+    from raft.app.schedules import GuardedOutput
+    from raft.app.schedules.detour import Load
+    from raft.app.schedules.life import Life
+    from raft.app.schedules.run import Run
 
 
-async def replay_of(run: "ResumableRun") -> "Replay":
-    """Cuts the run if the store can't tell its place."""
-    place: "list | tuple | None" = fields_in(
-        await run.job.stored(PLACE_PREFIX + run.job.key, False), NO_PLACE
-    )
-    if not (place and place[1] == run.number and place[4] - place[5] <= run.slept_ms):
+async def take_over(run: "Run") -> None:
+    job, life = run.job, run.life
+    stored_place = await job.stored(PLACE_PREFIX + job.key, False)
+    place = recall(life, run.number, stored_place, await job.stored(AGAIN_PREFIX + job.key, False))
+    if run.done_s < ALL_DONE_S:
+        await store_tally(run)  # If this fails, `book` repeats it.
+    proofs = job.node.proofs if MAY_PROVE else ()
+    loads = [one.load() for one in proofs if life.lacking >> one.output.number & 1]
+    start_replay(life, place, job.neighbours(), loads, bool(run.taking.observer.outputs))
+    keep("raft.app.schedules.replay")
+
+
+def recall(
+    life: "Life", number: int, stored_place: "bytes | None", stored_tally: "bytes | None"
+) -> "Sequence[int]":
+    """Count what the takeover has cost (losses.py), and return the run's place.
+
+    The run is cut if the store can't tell that place.
+    """
+    ttl_ms = 1000 * life.ahead_s
+    place: Sequence[int] | None = fields_in(stored_place, NO_PLACE)
+    if not (place and place[1] == number and place[4] - place[5] <= life.slept_ms):
         place = NO_PLACE  # before the first step
-    if run.slept_ms - place[4] > 1000 * run.taking.ttl_s:
-        run.cut(OVERLAP if run.done_s >= ALL_DONE_S else "its place wasn't recorded")
-    await _count_takeover(run, place[4] - place[5])
+    if life.slept_ms - place[4] > ttl_ms:
+        end(life, OVERLAP if life.done_s >= ALL_DONE_S else "its place wasn't recorded")
+    if life.done_s >= ALL_DONE_S:
+        return place
+    tally = fields_in(stored_tally, NO_TALLY)
+    if tally and tally[1] == number:
+        _, _, life.counted_ms, life.lost_ms, life.judged_ms, is_short, life.lacking = tally
+        if is_short:
+            fall_short(life, "a step fell short on an earlier board")
+    elif fields_in(stored_tally, (1, 0)) == [1, number]:  # Takeover 1 doesn't say what it has cost.
+        life.lost_ms = ttl_ms
+    proved_ms = max(life.slept_ms - ttl_ms, place[4] - place[5], life.counted_ms)
+    life.lost_ms += max(0, life.slept_ms - proved_ms)
+    life.counted_ms = life.slept_ms
+    return place
+
+
+def start_replay(
+    life: "Life",
+    place: "Sequence[int]",
+    outputs: "Sequence[GuardedOutput]",
+    loads: "Sequence[Load]",
+    has_outputs: bool,
+) -> None:
+    """has_outputs: whether the run's lock guards any."""
     from raft.app.schedules.replay import Replay
 
-    return Replay(run, place)
-
-
-async def _count_takeover(run: "ResumableRun", step_start_ms: int) -> None:
-    """Give the run its tally, and store that. step_start_ms: the recorded step's progress."""
-    if run.done_s >= ALL_DONE_S:
-        return
-    key, ttl_ms = AGAIN_PREFIX + run.job.key, 1000 * run.taking.ttl_s
-    value = await run.job.stored(key, False)
-    tally = fields_in(value, NO_TALLY)
-    if tally and tally[1] == run.number:
-        _, _, run.counted_ms, run.lost_ms, run.judged_ms, is_short, run.lacking = tally
-        if is_short:
-            run.fall_short("a step fell short on an earlier board")
-    elif fields_in(value, (1, 0)) == [1, run.number]:  # Takeover 1 doesn't say what it has cost.
-        run.lost_ms = ttl_ms
-    run.lost_ms += max(0, run.slept_ms - max(run.slept_ms - ttl_ms, step_start_ms, run.counted_ms))
-    run.counted_ms = run.slept_ms
-    await run.job.try_put(key, padded(run.tally(), TALLY_SIZE))  # If this fails, `book` repeats it.
+    life.replay = Replay(life, place, outputs, loads, has_outputs)

@@ -6,7 +6,6 @@ Each function takes the schedule.Schedule.
 from raft.app.locks.hold_format import SERIES_S
 from raft.app.schedules.ledger import (
     AGAIN_PREFIX,
-    ALL_DONE_S,
     FOREIGN,
     NO_PLACE,
     NO_TALLY,
@@ -14,6 +13,9 @@ from raft.app.schedules.ledger import (
     PLACE_SIZE,
     TALLY_SIZE,
 )
+from raft.app.schedules.life import END
+from raft.app.schedules.run import Run
+from raft.interpreter import MAY_RESUME
 from raft.loader import keep
 from raft.requests import ClusterError
 from raft.state.padded import padded
@@ -24,8 +26,6 @@ if TYPE_CHECKING:
 
     from raft._hints import Buffer
     from raft.app.schedules.ledger import Record
-    from raft.app.schedules.resume import ResumableRun
-    from raft.app.schedules.run import Run
     from raft.app.schedules.schedule import Schedule
 
 RUN_KEYS = (AGAIN_PREFIX, NO_TALLY, TALLY_SIZE), (PLACE_PREFIX, NO_PLACE, PLACE_SIZE)
@@ -48,36 +48,28 @@ async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record
     """Store the record that starts or resumes a run. Returns False if another write came first."""
     keep(__name__)  # Otherwise `announce` would load a second copy after the write.
     view, timing = schedule.view, schedule.timing
-    run = schedule.run_type(schedule, record, (schedule.shared or schedule.job).taking)
-    if run.done_s:
-        from raft.app.schedules.takeover import replay_of
+    run = Run(schedule, record, (schedule.shared or schedule.job).taking)
+    if MAY_RESUME and run.done_s:
+        from raft.app.schedules.takeover import take_over
 
-        run.replay = await replay_of(run)  # type: ignore[arg-type]
+        await take_over(run)
     is_stored = await schedule.store_record(value, record)
     keep(__name__, False)
     if not is_stored:
         return False
     # The write may have waited for a leader, or the board may have stood still.
     if timing.age_s(record, view) - run.done_s > timing.late_s + START_S:
-        run.cut("its start was recorded too late")
+        run.report(END, "its start was recorded too late", "cut")
     view.run = run
     schedule.wake()
     return True
-
-
-def leave_run(run: "ResumableRun") -> None:
-    """Its function has given way. If a run comes back to a board, the others have had their try."""
-    if not run.detour and run.job.leave_run(run.number):
-        run.result, run.counted_ms, run.job.schedule.left_run = "running", run.slept_ms, run.number
-        if run.wanted_s < ALL_DONE_S:
-            run.wanted_s = min(run.wanted_s, run.seconds() + 1)
 
 
 async def finish_run(schedule: "Schedule", run: "Run") -> None:
     """The run's function has ended, and so has this board's part in the record."""
     job = schedule.job
     if run.result == "cut":
-        job.node.events("run_cut", name=schedule.name, number=run.number, reason=run.shortfall)
+        job.node.events("run_cut", name=schedule.name, number=run.number, reason=run.life.reason)
     if "stopped" in (run.result, schedule.record.result):  # Any writer may have recorded that.
         job.node.events("run_ended", name=schedule.name, number=run.number, result="stopped")
     await report(schedule, schedule.record)
@@ -111,7 +103,7 @@ async def report(schedule: "Schedule", record: "Record") -> None:
         command = await _prepare(schedule, run if run and run.number == record.number else None)
         if command:
             await schedule.job.node.lock_session().command(command)
-        if record.result == "new" and schedule.run_type.IS_RESUMABLE:
+        if record.result == "new" and schedule.timing.ahead_s:
             # The room for jobs beyond a full store's capacity is too small for many schedules.
             for prefix, blank, size in RUN_KEYS:
                 await schedule.job.swap(prefix + schedule.job.key, None, padded(blank, size))
