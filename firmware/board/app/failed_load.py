@@ -11,6 +11,7 @@ A board that has lacked proof and gets it again says so at `_proof/PIN/LOCK`, as
 """
 
 from raft.app.locks.job import UNPROVED
+from raft.app.schedules.detour import Load
 from raft.app.schedules.life import NO_PROOF, PROOF
 from raft.interpreter import draw, sleep_ms, ticks_diff, ticks_ms
 from raft.requests import ClusterError
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
     from board.app.outputs import Output
     from board.app.proof import Proof
     from raft.app.locks.job import Job
-    from raft.app.schedules.detour import Load
 
 REPAIR_SIZE, REPAIR_MS = 32, 2000
 POLL_MS = 20
@@ -46,10 +46,10 @@ def give_up(proof: "Proof", unproved_ms: int) -> None:
         output.rest()
 
 
-def load_of(proof: "Proof") -> "Load":
+def load_of(proof: "Proof") -> Load:
     output = proof.output
-    masks = _mask(_stand_ins(proof)), _mask(output.job.outputs), _proved(proof)
-    return (output.number,) + masks + (output.max_on_ms or MAX_STEP_MS,)
+    stand_ins, outputs = _mask(_stand_ins(proof)), _mask(output.job.outputs)
+    return Load(output.number, stand_ins, outputs, _proved(proof), output.max_on_ms or MAX_STEP_MS)
 
 
 def note_lack(proof: "Proof", newcomers: int) -> None:

@@ -6,8 +6,8 @@ and losses.py for a resumed run, and detour.py for a load that fails.
 
     phase      meanwhile                         left at                   for
     STARTING   its start is being recorded       BEGIN                     RUNNING or REPLAYING
-    REPLAYING  its steps pass at once, and its   the STEP where the last   RUNNING
-               outputs stay off                  board has left it
+    REPLAYING  its steps pass at once, and no    the STEP where the last   RUNNING
+               output goes on                    board has left it
     RUNNING    its outputs may be on
     ENDED      all of its outputs are off; any phase may lead here, and none follows
 
@@ -46,7 +46,7 @@ SHORT = 12  # reason: the run goes on, but can't count as done
 DOUBT = 13  # the pin's bit, and whether most of its time on still waits for proof
 PROOF = 14  # the mask of the board's outputs that are on while one of them has proof
 # These events come while the function waits. If one ends the run, the function is cancelled.
-NO_PROOF = 15  # a detour.Load, and for how many ms it was on without proof
+NO_PROOF = 15  # a detour.Load, and for how many ms that was on without proof
 POLL = 16  # passed_ms: it comes many times a second while `is_polled` says so
 SECOND = 17
 STOP = 18  # reason
@@ -263,9 +263,7 @@ def _note_proof(life: Life, event: tuple, wanted: int, shared: int) -> None:
     if event[0] == DOUBT:
         life.doubts = life.doubts | event[1] if event[2] else life.doubts & ~event[1]
     elif event[0] == NO_PROOF:
-        from raft.app.schedules.detour import lack_proof
-
-        lack_proof(life, event[1], event[2], wanted, shared)
+        event[1].lack_proof(life, event[2], wanted, shared)
     elif not (life.detour or life.lacking & ~event[1]):
         life.lacking = 0
 

@@ -75,7 +75,7 @@ class Losses:
         life = self._life
         if self.is_short() and not is_repeated:
             if MAY_PROVE and life.lacking and self._loads:
-                fall_short(life, "pin %d had no proof for most of a step" % self._loads[0][0])
+                fall_short(life, "pin %d had no proof for most of a step" % self._loads[0].pin)
             fall_short(life, SHORT)
         self.forgive()
         self._length_ms = 0

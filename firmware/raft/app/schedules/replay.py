@@ -136,10 +136,8 @@ class Replay:
         # Boards that had no proof may have used a step up.
         if MAY_PROVE and life.lacking and mask and mask & life.lacking != life.lacking:
             if life.is_short and not life.detour:
-                from raft.app.schedules.detour import go_around
-
                 for load in self._loads:
-                    go_around(life, load, life.lacking, 0)
+                    load.go_around(life, life.lacking, 0)
             if not life.detour:
                 life.lacking = 0
 
