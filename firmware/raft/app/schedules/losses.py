@@ -5,7 +5,7 @@ before the recorded step. The rest of the booking is *lost*: no board repeats it
 done it. The run's tally (ledger.py) adds that up over all takeovers.
 
 A run that has lost over half of a step falls short. The rounds of a loop count as one step: those
-are sleeps in a row with the same outputs, which are equally long, or all short.
+are sleeps in a row with the same outputs and mark, which are equally long, or all short.
 """
 
 from raft.app.schedules.life import LONG_MS, fall_short
@@ -27,19 +27,20 @@ class Losses:
     """Follows the steps of one resumed run. replay.Replay describes the arguments."""
 
     _mask = _round_ms = 0  # the present step's outputs, and the length of its last sleep
+    _is_marked = False
     _length_ms = _lost_ms = 0  # of the present step so far
 
     def __init__(self, life: "Life", loads: "Sequence[Load]", has_outputs: bool) -> None:
         self._life, self._loads, self._has_outputs = life, loads, has_outputs
 
-    def begin_sleep(self, mask: int, length_ms: int, repeated: int) -> None:
-        """repeated: the outputs that get their last step again, as a lead time."""
+    def begin_sleep(self, mask: int, length_ms: int, is_marked: bool, repeated: int) -> None:
+        """repeated: the outputs that get their last step again, as an unmarked lead time."""
         if not length_ms:
             return
         is_round = length_ms == self._round_ms or max(length_ms, self._round_ms) < LONG_MS
-        if mask != self._mask or not is_round:
+        if mask != self._mask or is_marked != self._is_marked or not is_round:
             self.end_step(bool(repeated) and not self._mask & ~repeated)
-        self._mask, self._round_ms = mask, length_ms
+        self._mask, self._round_ms, self._is_marked = mask, length_ms, is_marked
         self._length_ms += length_ms
 
     def note_place(

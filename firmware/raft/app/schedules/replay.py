@@ -69,7 +69,8 @@ class Replay:
         if self._leads:
             self._leads.begin_step(mask, repeat, length_ms)
         lead = self._lead(mask)
-        losses.begin_sleep(mask, length_ms, lead.allowed if lead else 0)
+        repeated = lead.allowed if lead and not lead.is_marked else 0
+        losses.begin_sleep(mask, length_ms, bool(repeat), repeated)
         if life.step == self._step:
             losses.note_place(left_ms, self._skip_ms, self._on_times())
         elif life.step > self._step:
