@@ -12,7 +12,7 @@ from host_tools.client.reports import schedules
 from host_tools.client.reports.schedules import Record
 from host_tools.client.transport import busy
 from host_tools.client.transport.pending import ClusterError, NotCommitted, Refused, Unknown
-from host_tools.raftlib import control, counters, hold_format
+from host_tools.raftlib import control, hold_format
 
 if TYPE_CHECKING:
     from host_tools.client.sync import Client
@@ -73,7 +73,6 @@ class _Request:
         self._board = board
         self._key = schedules.key_of(name)
         self._latest: Record | None = None
-        self._waited_under: int | None = None  # the fencing number of a holder that has queued it
         self._is_stopped = self._was_paused = False
         self.number: int | None = None  # of runs before it; None while it certainly isn't stored
 
@@ -106,11 +105,9 @@ class _Request:
             self._was_paused = self._is_paused(found)
             if self._started() or self._was_paused:
                 break
-            if found and found.order_code() and found.problem == schedules.WAITING:
-                self._waited_under = self._fencing_number()
-            # A new holder drops any request, because it may be days old.
+            # A holder that has only just started takes a request for missed: it may be days old.
             if found and not found.order_code() and found.result != schedules.RUNNING:
-                self._is_stopped = self._was_dropped_by_stop()
+                self._is_stopped = found.result == "stopped" and found.number > (self.number or 0)
                 if self._is_stopped:
                     break
                 self._client.cas(self._key, value, schedules.requesting(value, board=self._board))
@@ -158,14 +155,6 @@ class _Request:
 
     def _lock_paused_s(self) -> int:
         return jobs.lock_paused_s(self._client, jobs.holds_of(self._client, self._name))
-
-    def _was_dropped_by_stop(self) -> bool:
-        """The holds show a stop only briefly, but no holder drops a request that it has queued."""
-        holds = jobs.holds_of(self._client, self._name) or hold_format.NO_HOLDS
-        return bool(holds[hold_format.STOP]) or self._waited_under == self._fencing_number()
-
-    def _fencing_number(self) -> int:
-        return int(counters.holder_in(self._client.get(self._name))[0])
 
     def _read(self) -> bytes | None:
         value = self._client.get(self._key)

@@ -1,4 +1,4 @@
-"""Rules 5 to 7 of schedules (manual/limits.md) on whole boards, also across an upgrade."""
+"""Rules 5 to 7 of schedules (manual/loads.md) on whole boards, also across an upgrade."""
 
 from dataclasses import replace
 
@@ -52,6 +52,26 @@ def test_a_stop_ends_a_run_that_waits_and_no_later_one(tmp_path):
         assert [run.result for run in call(pump, "job_history", "fill")] == ["stopped"]
 
         assert call(pump, "run_job", "fill")
+
+
+@pytest.mark.parametrize(
+    "fault, result", [("blackout", "missed"), ("stop", "stopped"), ("pause", "stopped")]
+)
+def test_a_requested_run_that_never_starts_gets_a_result(tmp_path, fault, result):
+    with running(tmp_path, QUEUE.replace("6:00:04", "18:00"), 1, date=SIX - 8) as pump:
+        pump.simulation.run(12)
+        board = pump.boards[0]
+        board.boot.loop.call_soon(board.node.beside, "test", board.node.job_control("fill").run)
+        pump.simulation.run(3)
+        if fault == "blackout":
+            blackout(pump)
+        else:
+            call(pump, f"{fault}_job", "fill")
+        until(pump, lambda: len(said(pump, "result=done")) == 2, 120)
+        pump.simulation.run(5)
+
+        assert "fill" not in started(pump)
+        assert [run.result for run in call(pump, "job_history", "fill")] == [result]
 
 
 def test_a_time_that_is_moved_behind_its_run_is_skipped_with_that_reason(tmp_path):

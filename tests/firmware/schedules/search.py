@@ -135,9 +135,13 @@ def judged(before, world, record, action):
         assert record.due != world.announced, "an announced run is skipped"
     if world.is_paused or before.holds[STOP]:
         assert record.result != "running" and action != WAIT, "rule 6: a run outlasts a stop"
+    results = record.number + record.missed - old.number - old.missed - (is_new > is_scheduled)
+    if old.is_requested and not (record.is_requested or is_new):
+        assert results == 1, "rule 1: a request gets no result"
+        return world
+    assert not is_new or record.number == old.number + 1, "rule 1: a start hides a result"
     if not (world.knows_time and is_daily(world)):
         return world
-    results = record.number + record.missed - old.number - old.missed - (is_new > is_scheduled)
     owed = None if world.owed is None else world.owed - results
     assert (owed or 0) >= 0, "rule 1: a due time gets two results"
     if record.result != "running" != old.result and action != WAIT and not record.remark:
@@ -174,7 +178,11 @@ def taken_over(world):
 def ordered(world, pause_s, is_owner):
     holds, record = list(world.holds), Record(world.value)
     control.order_holds(holds, pause_s, is_owner)
+    was_requested, number = record.is_requested, record.number
     control.order_record(record, holds, pause_s)
+    assert was_requested == record.is_requested + record.number - number, (
+        "rule 1: a request is lost"
+    )
     if pause_s is None and world.owed is not None:
         world = world._replace(stopped=world.now)
     if is_owner and pause_s is not None:

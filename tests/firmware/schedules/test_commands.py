@@ -21,7 +21,7 @@ def give(node, command, *arguments):
     [
         ({}, ["run", 2], ASKED | {"wanted": 2}, None),
         (RUNNING, ["stop"], {"result": "stopped"}, {"STOP": 1}),
-        (ASKED, ["stop"], {"is_requested": False, "result": "done"}, {"STOP": 1}),
+        (ASKED, ["stop"], {"is_requested": False, "result": "stopped", "number": 2}, {"STOP": 1}),
         (RUNNING, ["pause", 5.5], {"result": "stopped", "paused_s": 5}, {"APP_S": 5}),
         ({}, ["pause"], {"paused_s": FOR_EVER_S}, {"APP_S": FOR_EVER_S}),
         ({"paused_s": 9}, ["unpause"], {"paused_s": 9}, {"OWNER_S": 9}),

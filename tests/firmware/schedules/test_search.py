@@ -5,6 +5,7 @@ import pytest
 from raft.app.job_control import control
 from raft.app.schedules import due
 from raft.app.schedules.daily import Daily
+from raft.app.schedules.ledger import Record
 from tests.firmware.schedules.search import DAILY, INTERVALS, search
 
 OUTCOMES = {"running", "done", "cut", "skipped", "stopped", "waiting"}
@@ -21,7 +22,7 @@ def test_the_rules_hold(setting, bounds):
 @pytest.mark.parametrize(
     "module, name, wrong, rule",
     [
-        (due, "pass_over", lambda record, result, count: None, "rule 1"),
+        (Record, "pass_over", lambda record, result, count: None, "rule 1"),
         (Daily, "last_start", lambda daily, memory, view, jump_s: memory[due.LAST], "rule 2"),
         (due, "_lateness_s", lambda daily, record, age_s: 0, "rule 2"),
         (control, "STOP", control.OWNER_SERIAL, "rule 6"),

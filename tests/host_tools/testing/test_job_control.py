@@ -238,6 +238,8 @@ def test_each_time_that_a_pause_skips_is_listed(tmp_path):
         project.run(5)
 
         assert [run.result for run in project.runs("lawn")] == ["skipped"] * 3
+        history = project._client.job_history("lawn")
+        assert [(run.number, run.result) for run in history] == [(n, "skipped") for n in (3, 2, 1)]
 
 
 STOPPING = """

@@ -325,8 +325,9 @@ MUTANTS = {
         (
             (
                 "raft.app.schedules.decision",
-                "record.is_requested = False  #",
-                "record.is_requested = True  #",
+                "    _update_pause(record, view)",
+                "    record.is_requested |= view.is_new_holder\n    view.is_new_holder = False\n"
+                "    _update_pause(record, view)",
             ),
         ),
         needs="interval",
@@ -338,7 +339,7 @@ MUTANTS = {
     ),
     "missed-run-is-not-recorded": Mutant(
         "neither started nor missed",
-        (("raft.app.schedules.decision", "record.missed += count", "pass"),),
+        (("raft.app.schedules.ledger", "self.missed += count", "pass"),),
         needs="daily",
     ),
 }

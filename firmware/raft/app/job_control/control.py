@@ -82,9 +82,11 @@ def order_record(record, holds: list, pause_s) -> None:
     if pause_s is not None:
         record.paused_s = max(holds[OWNER_S], holds[APP_S])
     if pause_s != 0:
-        record.is_requested = False
         if record.result == "running":
             record.result = "stopped"
+        elif record.is_requested:
+            record.pass_over("stopped", 1)
+        record.is_requested = False
 
 
 def runs(value, lock_value) -> list:

@@ -1,9 +1,10 @@
 """Jobs that run at set times or intervals (manual/architecture.md).
 
-How each of the seven rules in manual/limits.md is kept:
+How the rules for runs in manual/loads.md are kept:
 
 1. The record announces the next due time. Once that has come, only a result moves it on, in the
-   same write. A time that the clock passes twice is due twice.
+   same write. A decision gives one result, and the history gets it before the next. A time
+   that the clock passes twice is due twice.
 2. The last run is dated both by the time of day and by cluster time, which never jumps. A holder
    that sees a jump moves that date  with it, but never so far that less than the cluster's time
    would have passed.

@@ -25,7 +25,7 @@ def decide(record: "Record", view: "View", timing: "Timing") -> int:
     # The result of all that is due now, if none of it may run
     is_paused = record.paused_s or view.paused_s or view.lock_problem
     refusal = "skipped" if is_paused else "stopped" * view.is_stopped
-    _update_orders(record, view)
+    _update_pause(record, view)
     record.problem = view.lock_problem
     wait_ms = timing.plan(record, view)
     # `raftctl recover` may have lost the start of a run, so then none is resumed or made up.
@@ -38,9 +38,16 @@ def decide(record: "Record", view: "View", timing: "Timing") -> int:
         else:
             return _take_over(record, view, timing, wait_ms, is_trusted)
         return IDLE
-    is_due = False
+    # A decision gives one result, so that the history gets each before the next replaces it.
+    if record.is_requested and (record.paused_s or _has_expired(view)):
+        record.is_requested = False
+        record.pass_over(refusal or "missed", 1)
+        return IDLE
+    number, is_due = record.number, False
     if wait_ms is not None:
         is_due = timing.catch_up(record, view, wait_ms, refusal, is_trusted)
+    if record.number != number:
+        return IDLE
     if not is_due and (refusal or not record.is_requested or record.wanted not in (0, view.board)):
         return IDLE
     if view.is_ready:
@@ -56,21 +63,14 @@ def is_own(record: "Record", view: "View") -> bool:
     return is_here and view.run is not None and view.run.number == record.number
 
 
-def pass_over(record: "Record", result: str, count: int) -> None:
-    """Record that result for so many due times, none of which starts."""
-    record.result = result
-    if result == "missed":
-        record.missed += count
-    else:
-        record.number += count
-        record.board = record.booked_s = 0
+def _has_expired(view: "View") -> bool:
+    """Whether a request must not start any more. One that a new holder finds may be days old."""
+    is_fresh = view.has_seen_order and view.now_ms - view.ordered_ms < REQUEST_MS
+    return bool(view.is_new_holder or view.is_stopped) and not is_fresh
 
 
-def _update_orders(record: "Record", view: "View") -> None:
+def _update_pause(record: "Record", view: "View") -> None:
     age_ms = view.now_ms - view.ordered_ms
-    is_fresh = view.has_seen_order and age_ms < REQUEST_MS
-    if (view.is_new_holder or view.is_stopped) and not is_fresh:
-        record.is_requested = False  # It may be days old.
     if record.paused_s < FOR_EVER_S and age_ms // 1000 >= min(CHECKPOINT_S, record.paused_s):
         record.paused_s -= age_ms // 1000
     # The record repeats the pause of the holds, so it lasts at least as long.

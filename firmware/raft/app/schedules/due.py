@@ -5,7 +5,6 @@ result only once the stored record has it. So a failure between the two writes l
 """
 
 from raft.app.daytime.timetable import WEEK_S, local_time, next_time, offset_at
-from raft.app.schedules.decision import pass_over
 from raft.app.schedules.ledger import COUNTED, HANDLED, LAST, LAST_STAMP, VOID
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -68,7 +67,7 @@ def unannounced(daily: "Daily", record: "Record", view: "View") -> int:
 
 def skip_early(record: "Record", due: int) -> None:
     """Give its result to a time before the announced one."""
-    pass_over(record, "skipped", 1)
+    record.pass_over("skipped", 1)
     record.due, record.remark = due, TOO_SOON
 
 
@@ -84,12 +83,15 @@ def moved(daily: "Daily", record: "Record") -> int:
 
 def settle_due(daily: "Daily", record: "Record", view: "View", refusal: str) -> bool:
     """Give a result to each due time that can't run. Returns whether the latest one can."""
+    number = record.number
     _pass_weeks(daily, record, view.utc, refusal or "missed")
     for _ in range(MAX_RESULTS):
         result = refusal or _obstacle(daily, record, view)
+        if record.number != number and result != record.result:
+            break  # The history has to get the result so far first.
         if not result:
             return True
-        pass_over(record, result, _advance(daily, record))
+        record.pass_over(result, _advance(daily, record))
         if record.next_due > view.utc:
             break
     return False
@@ -113,8 +115,6 @@ def note_run(daily: "Daily", record: "Record", view: "View", is_due: bool) -> No
     if is_due:
         record.missed += _advance(daily, record) - 1
     else:  # The memory passes over a run on request.
-        if record.remark:  # This decision has also skipped a time, which the record now loses.
-            record.memory[HANDLED] = record.due
         record.note_request(view.utc)
         record.memory[COUNTED] = record.number + record.missed
 
@@ -131,7 +131,7 @@ def _pass_weeks(daily: "Daily", record: "Record", now: int, result: str) -> None
     due, (times, days) = record.next_due, daily.timetable
     weeks = (now - due) // WEEK_S - 1
     if weeks > 0:
-        pass_over(record, result, weeks * len(times) * bin(days).count("1"))
+        record.pass_over(result, weeks * len(times) * bin(days).count("1"))
         later = due + weeks * WEEK_S
         shift = offset_at(daily.zone, due // 60) - offset_at(daily.zone, later // 60)
         record.next_due = daily.after(later + 60 * shift - 1)

@@ -4,7 +4,7 @@ An interval needs no common clock. Each board counts from when it first saw the 
 is never too early. The holder logs the remaining time each minute, for boards that restart.
 """
 
-from raft.app.schedules.decision import CHECKPOINT_S, pass_over
+from raft.app.schedules.decision import CHECKPOINT_S
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ class Interval:
         if is_trusted and not (refusal and wait_ms <= 0):
             return wait_ms <= 0
         if wait_ms <= 0:
-            pass_over(record, refusal or "missed", 1 + -wait_ms // 1000 // record.every_s)
+            record.pass_over(refusal or "missed", 1 + -wait_ms // 1000 // record.every_s)
         record.number, record.wait_s = record.number or 1, record.every_s
         return False
 

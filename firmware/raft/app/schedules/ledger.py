@@ -73,9 +73,10 @@ class Record:
     every_s: int
     problem: str
 
-    # These two aren't part of the value. The memory is stored beside it, and the history gets the
-    # remark, which says why `decide` has skipped a run.
+    # These aren't part of the value. The memory is stored beside it. The history gets the number of
+    # runs that `decide` has skipped or stopped before their start, and the remark that says why.
     memory: list
+    passed = 0
     remark = ""
 
     def __init__(self, value: "bytes | None") -> None:
@@ -101,6 +102,16 @@ class Record:
     def is_scheduled(self) -> bool:
         """Whether `due` certainly isn't the time of a request."""
         return self.due > 0 and self.due % 60 == 0
+
+    def pass_over(self, result: str, count: int) -> None:
+        """Record that result for so many runs that were due or requested, none of which starts."""
+        self.result = result
+        if result == "missed":
+            self.missed += count
+        else:
+            self.number += count
+            self.passed += count
+            self.board = self.booked_s = 0
 
     def outcome(self) -> tuple:
         """What the history shows of it."""

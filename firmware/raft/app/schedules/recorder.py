@@ -9,6 +9,7 @@ from binascii import crc32
 
 from raft import requests
 from raft.app.schedules.history import (
+    COUNT,
     ENTRY,
     ENTRY_BYTES,
     HEAD,
@@ -43,7 +44,8 @@ async def history_command(schedule: "Schedule", run: "Run | None") -> "Buffer | 
     Notes in the schedule the seconds of the longest run that was done. Raises ClusterError.
     """
     job, record = schedule.job, schedule.record
-    if not _may_write(schedule, job.clock_ms()):
+    now_ms, burst_ms = job.clock_ms(), START_BURST_MS if record.result == "running" else BURST_MS
+    if schedule.history_ms - now_ms >= burst_ms:
         return None
     clock = job.node.about.get("clock")
     times = clock[0] if clock else 0, holder_in(await job.taking.look())[2]
@@ -55,15 +57,8 @@ async def history_command(schedule: "Schedule", run: "Run | None") -> "Buffer | 
     schedule.longest_s = _longest_s(value)
     if crc32(command) == before:
         return None
-    return bytes(command) if IS_CLIENT else command
-
-
-def _may_write(schedule: "Schedule", now_ms: int) -> bool:
-    burst_ms = START_BURST_MS if schedule.record.result == "running" else BURST_MS
-    if schedule.history_ms - now_ms >= burst_ms:
-        return False
     schedule.history_ms = max(schedule.history_ms, now_ms) + HISTORY_MS
-    return True
+    return bytes(command) if IS_CLIENT else command
 
 
 async def _read(job: "Job", key: bytes) -> memoryview:
@@ -89,6 +84,9 @@ def _note_missed(value: memoryview, total: int, times: tuple) -> None:
 def _note_run(entries: memoryview, record: "Record", run: "Run | None", times: tuple) -> None:
     number, code, _, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, entries)
     is_new = number != record.number or code <= _MISSED
+    for earlier in range(record.number - min(record.passed, COUNT) + 1, record.number * is_new):
+        result, remark = RESULTS.index(record.result), record.remark.encode()
+        _put_first(entries, True, earlier, result, 0, 0, 0, 0, remark)
     if run or is_new:
         seconds, reason = (
             (run.seconds(), _reason(run, record)) if run else (0, record.remark.encode())

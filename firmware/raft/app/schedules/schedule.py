@@ -168,9 +168,20 @@ class Schedule:
 
         return finish_run(self, run)
 
+    def _report(self, record: Record) -> "Awaitable[None]":
+        from raft.app.schedules.transitions import report
+
+        return report(self, record)
+
     async def _lead(self, value: "bytes | None") -> int:
         """Make one decision, and carry it out. Returns the ms until the next."""
         view, record = self.view, Record(value)
+        # The last holder, or a command, may have stored a result that the history lacks.
+        if record.is_stored and record.result != "running" and record.outcome() != self.reported:
+            await self._report(record)
+            if not self.reported:
+                return RETRY_MS
+            self._tell_time()
         await self._prepare(record)
         run, was_own = view.run, is_own(record, view)
         has_ended = run and run.result
@@ -190,9 +201,7 @@ class Schedule:
         elif was_own:
             run.follow(record)  # type: ignore[union-attr]
         if record.outcome() != self.reported:
-            from raft.app.schedules.transitions import report
-
-            await report(self, record)
+            await self._report(record)
         if not (run or view.run):
             await self._rest(action, wait_ms, record.encoded() == value)
         if view.run and view.run.result:  # It has ended meanwhile.

@@ -107,8 +107,10 @@ async def report(schedule: "Schedule", record: "Record") -> None:
             # The room for jobs beyond a full store's capacity is too small for many schedules.
             for prefix, blank, size in RUN_KEYS:
                 await schedule.job.swap(prefix + schedule.job.key, None, padded(blank, size))
-    except (ClusterError, MemoryError):
-        pass  # The schedule goes on, and the next report makes up for it.
+    except (ClusterError, MemoryError) as e:
+        # In a full store the runs go on without a history. During an outage none can start.
+        if isinstance(e, ClusterError) and e.is_outage:
+            schedule.reported = None
     keep(__name__, False)
 
 
