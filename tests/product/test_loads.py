@@ -96,7 +96,12 @@ def test_a_load_with_another_proof_goes_on_only_if_its_owner_says_so(tmp_path, o
         ("valve.on(); time.sleep_ms(400); valve.off()", 2, 0.4, "done"),
         ("pump.on(); valve.on(); await run.sleep(10)", 12, 10, "done"),
         ("valve.on(); pump.on(); await run.sleep(10)", 12, 10, "done"),
-        ("pump.on(); valve.on(); await run.sleep(1); pump.off(); await run.sleep(9)", 2, 10, "cut"),
+        (
+            "pump.on(); valve.on(); await run.sleep(1); pump.off(); await run.sleep(9)",
+            3,
+            10,
+            "done",
+        ),
         ("pump.on(); await asyncio.sleep(3); pump.off()", 2, 0, "cut"),
         ("valve.on(); await run.sleep(1); pump.on(); await run.sleep(5)", 2, 6, "cut"),
         ("pump.on(); await asyncio.sleep(3)", 2, 0, "cut"),
@@ -107,3 +112,13 @@ def test_a_step_after_a_rest_gets_its_time_or_is_cut(tmp_path, rest, pump_s, val
 
     assert [sum(lengths[25]), sum(lengths[26])] == pytest.approx([pump_s, valve_s], abs=0.3)
     assert results == [result]
+
+
+def test_a_short_step_waits_for_no_long_rest(tmp_path):
+    rest = "pump.on(); valve.on(); await run.sleep(1); pump.off(); await run.sleep(9)"
+    app = RESTS.format(rest=rest).replace("min_off_s=8", "min_off_s=10")
+
+    lengths, results = after(tmp_path, app, 40)
+
+    assert [sum(lengths[25]), sum(lengths[26])] == pytest.approx([2, 10], abs=0.3)
+    assert results == ["cut"]

@@ -18,7 +18,7 @@ from raft.app.schedules.takeover import recall, start_replay
 from raft.state.padded import padded
 
 A, B = 1, 2
-TTL_S, REST_S = 10, 6
+TTL_S, REST_S = 10, 12
 SWITCHES = {"a": A, "b": B}  # Each switches its pin on, or off if it is on.
 STEPS = {"short": (4, None), "long": (24, None), "marked": (4, True)}
 CALM = (*SWITCHES, *STEPS)
@@ -104,7 +104,7 @@ class Board:
 
     def sleep(self, seconds, repeat):
         life = self.life
-        self.report(lives.SLEEP, 1000 * seconds, repeat)
+        self.report(lives.SLEEP, 1000 * seconds, repeat, 1000 * REST_S)
         self.steps.append((self.wanted, seconds, repeat))
         while lives.is_polled(life):
             self.report(lives.POLL, 0)

@@ -141,7 +141,9 @@ def test_runs_that_are_cut_without_a_fault_get_a_warning_with_the_reason(tmp_pat
     app = app.replace("@node.schedule", "node.fan = node.output(27, 'pump')\n@node.schedule", 1)
     summary = simulate(tmp_path, app, minutes=1, faults=False)
 
-    assert "cut without any fault: min_off_s kept pin 26 off" in "".join(summary.warnings())
+    assert "cut without any fault: min_off_s or interlock_s kept pin 26 off" in "".join(
+        summary.warnings()
+    )
 
 
 @pytest.mark.slow_variants

@@ -32,7 +32,7 @@ STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 BEGIN = 0
 ON = 1  # the pin's bit
 OFF = 2  # the pin's bit; the output is still wanted at this point
-SLEEP = 3  # length_ms, repeat: the function has called `sleep`
+SLEEP = 3  # length_ms, repeat, the longest rest_ms of its outputs: the function calls `sleep`
 STEP = 4  # length_ms, repeat: that step starts, after any rest of its outputs
 PASSED = 5  # passed_ms, and the step's left_ms and end_ms before that
 WOKE = 6  # `sleep` returns or raises
@@ -51,7 +51,7 @@ POLL = 16  # passed_ms: it comes many times a second while `is_polled` says so
 SECOND = 17
 STOP = 18  # reason
 
-LONG_MS = 10000  # A shorter step may be a round of a loop that polls.
+LONG_MS = 10000  # of a step or a rest
 BOOKINGS = 5  # of the progress, in `ttl_s`
 TRAIL_PRIME = 16777213
 
@@ -129,7 +129,9 @@ def advance(life: Life, event: tuple, wanted: int, active: int, resting: int, sh
         if MAY_RESUME and life.replay:
             life.replay.forget(event[1])
     elif cause == SLEEP:
-        _plan_step(life, event[1], event[2], wanted, active & (life.mask | shared))
+        if MAY_REST and life.is_gathering:
+            _plan_rest(life, event[1], event[3], active & (life.mask | shared))
+        _plan_step(life, event[1], event[2], wanted)
     elif cause == STEP:
         _start_step(life, event[1], event[2], wanted)
         _go_on(life, wanted, resting)
@@ -202,13 +204,19 @@ def _switch_on(life: Life, bit: int, wanted: int, active: int, resting: int) -> 
         life.pins |= bit
 
 
-def _plan_step(life: Life, length_ms: int, repeat: "bool | None", wanted: int, kept: int) -> None:
-    """kept: the outputs that stay on from the last step, or for another job."""
-    if MAY_REST and life.is_gathering:
-        # No pump starts against a valve that rests. A kept output would get the wait in addition.
-        life.waits_for_rest = length_ms >= LONG_MS and not kept
-        if life.waits_for_rest:
-            life.pins = 0
+def _plan_rest(life: Life, length_ms: int, rest_ms: int, kept: int) -> None:
+    """A step waits with all outputs off, so that no pump starts against a valve that rests.
+
+    kept: the outputs that stay on from the last step, or for another job. They would get the wait
+    in addition. And a short step may be a round of a loop that polls, whose input would be stale
+    after a long rest.
+    """
+    life.waits_for_rest = not kept and (length_ms >= LONG_MS or length_ms > 0 and rest_ms < LONG_MS)
+    if life.waits_for_rest:
+        life.pins = 0
+
+
+def _plan_step(life: Life, length_ms: int, repeat: "bool | None", wanted: int) -> None:
     if (MAY_REST or MAY_PROVE) and length_ms:
         last, life.mask = life.mask, wanted
         if MAY_PROVE:
@@ -256,7 +264,7 @@ def _go_on(life: Life, wanted: int, resting: int) -> None:
 
 def _check_rests(life: Life, resting: int) -> None:
     if resting:
-        fall_short(life, "min_off_s kept pin %d off" % (len(bin(resting)) - 3))
+        fall_short(life, "min_off_s or interlock_s kept pin %d off" % (len(bin(resting)) - 3))
 
 
 def _note_proof(life: Life, event: tuple, wanted: int, shared: int) -> None:

@@ -101,7 +101,8 @@ class Run:
         if length_ms >= LONG_MS and sleep not in self._sleeps:
             self._sleeps = self._sleeps[-MAX_LOOP:] + (sleep,)
             self.planned_s += length_ms // 1000
-        self.report(SLEEP, length_ms, repeat)
+        rest_ms = max([0] + [output.rest_ms for output in self.job.owned()]) if MAY_REST else 0
+        self.report(SLEEP, length_ms, repeat, rest_ms)
         try:
             # A loop of empty sleeps must not block the node. And a sleep beside this one shows
             # now, before a resumed run has any output on.
