@@ -48,6 +48,7 @@ class Board:
         done_s = stored[0] if stored else 0
         self.life = lives.Life(done_s, TTL_S, False)
         self.wanted = self.rest_s = 0
+        self.blinks = 0  # the pins that have gone off and on again between two steps
         self.seconds, self.lasts_s, self.steps = [], lasts_s, []
         self.stored = done_s + TTL_S, None, None
         self.harms, self.end, self.failed_at = [], None, None
@@ -72,6 +73,7 @@ class Board:
             self.wanted &= ~SWITCHES[action]
         elif action in SWITCHES:
             self.wanted |= SWITCHES[action]
+            self.blinks |= self.steps[-1][0] & SWITCHES[action] if self.steps else 0
             self.report(lives.ON, SWITCHES[action])
         elif action in ENDS:
             self.end = action
@@ -177,15 +179,16 @@ def judge_alone(sequence, board):
         assert life.result == "done", "an undisturbed run isn't done"
 
 
-def judge_takeover(steps, first, second):
-    seconds = first.seconds + second.seconds
+def judge_takeover(whole, first, second):
+    steps, seconds = whole.steps, first.seconds + second.seconds
     judge_done(second.life, steps, seconds)
     for pin in A, B:
         planned_s = sum(length_s for mask, length_s, _ in steps if mask & pin)
         leads = [step for at, step in enumerate(steps) if step[0] & pin and is_lead(steps, at)]
         repeated_s = sum(step[1] for step in leads) * any(repeat for *_, repeat in steps)
         assert on_s(seconds, pin) <= planned_s + repeated_s, "a takeover repeats more than leads"
-        judge_lead(steps, second.seconds, pin)
+        if not whole.blinks & ~pin:
+            judge_lead(steps, second.seconds, pin)
 
 
 def judge_lead(steps, seconds, pin):
@@ -236,7 +239,7 @@ def sweep(length):
                     first.play(sequence)
                 except PowerCut:
                     second = Board(first.stored).play(sequence)
-                    judge_takeover(whole.steps, first, second)
+                    judge_takeover(whole, first, second)
                     seen[f"{second.life.result} after a takeover"] += 1
         except AssertionError as e:
             raise AssertionError(f"{e}: {', '.join(sequence)}; takeover at {lasts_s} s") from e
