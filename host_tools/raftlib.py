@@ -17,7 +17,7 @@ from raft import interpreter, limits, loader, members, requests, version
 from raft.app.data import shared
 from raft.app.daytime import clock, spelling, timetable
 from raft.app.job_control import control
-from raft.app.locks import hold_format
+from raft.app.locks import hold_format, overruns
 from raft.app.locks import holds as hold_review
 from raft.app.schedules import decision, history, interval, leads, ledger
 from raft.app.settings import entry as setting_entry
@@ -92,6 +92,7 @@ __all__ = [
     "members",
     "messages",
     "node_parameters",
+    "overruns",
     "padded",
     "read_note",
     "reading_form",

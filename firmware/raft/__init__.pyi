@@ -228,7 +228,7 @@ class Node:
         max_on_s: the most seconds that it stays on, or 0 for no limit.
         min_off_s: the least seconds that it rests.
         proof: an input pin or a function that shows within `proof_s` seconds that the load runs.
-        stop_on_overrun: whether a second overrun of `max_on_s` in a row stops the job.
+        stop_on_overrun: whether a second overrun of `max_on_s` within seven days stops the job.
         stands_in: with a `proof`, whether it may run after another load of its lock has failed. By
             default it may if the two have the same `proof`.
 

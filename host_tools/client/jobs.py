@@ -27,6 +27,7 @@ from host_tools.raftlib import (
     hold_review,
     kv,
     messages,
+    overruns,
     records,
     requests,
 )
@@ -40,7 +41,7 @@ POLL_S = 0.2
 HANDOVER_S = 3.0  # for which a lock may be free between two turns
 CAS_ATTEMPTS = 20
 HAS_NO_RUNS = "is an exclusive job or a lock, and only a schedule has runs; a pause stops any job"
-OVERRUN = "pin {pin} exceeded max_on_s twice in a row"
+OVERRUN = "pin {pin} exceeded max_on_s twice within seven days"
 CONTENDED = "the schedule's record keeps changing: try again"
 
 
@@ -100,14 +101,14 @@ def lock_paused_s(client: Client, holds: list[int] | None) -> int:
 
 def overrun_pin(holds: list[int] | None) -> int | None:
     """The pin whose overruns have stopped the job with those holds."""
-    pin: int = holds[hold_format.OWNER_S] - hold_format.STOPPED_S if holds else -1
-    return pin if pin >= 0 else None
+    return overruns.stopping_pin(holds[hold_format.OWNER_S]) if holds else None
 
 
 def _completed(client: Client, job: Job, seen: Statuses) -> Job:
     """With what its holds, its lock and its history say."""
     if holds := holds_of(client, job.name):
         job = replace(job, lock_paused_s=schedules.pause_left_s(lock_paused_s(client, holds)))
+        job = replace(job, overrun_counts_s=schedules.overrun_counts_s(holds))
         paused_s = schedules.held_s(holds)
         if job.paused_s is not None and paused_s > job.paused_s:
             job = replace(job, paused_s=schedules.pause_left_s(paused_s))

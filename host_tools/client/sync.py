@@ -186,7 +186,7 @@ class Client(Asking):
         jobs.pause(self, name, seconds)
 
     def unpause_job(self, name: str) -> bool:
-        """End its pause. Returns whether there was one."""
+        """End its pause or stop, and clear a first overrun. Returns whether it was paused."""
         return jobs.unpause(self, name)
 
     # Members. To ask for what is so already is well; Refused says why something can't be.

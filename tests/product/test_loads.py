@@ -19,6 +19,17 @@ async def fill(number):
             pump.off()
             await asyncio.sleep(4)
 """
+FLOAT = """
+from machine import Pin
+pump, is_low = node.output(26, lock="a", max_on_s=5), Pin(32, Pin.IN, Pin.PULL_UP)
+
+@node.exclusive("a")
+async def fill(number):
+    while True:
+        if is_low.value():
+            pump.on()
+        await asyncio.sleep(1)
+"""
 TWO_LOADS = """
 heater, mister = [node.output(pin, lock="a", max_on_s=5) for pin in (25, 26)]
 calls = node.counter("calls")
@@ -32,6 +43,20 @@ async def tent(number):
         mister.off()
     (heater if call == 1 else mister).on()
     await asyncio.sleep(3600)
+"""
+BLOCKS_IN_A_RUN = """
+from raft.lock import LockLost
+pump = node.output(26, lock="pump", max_on_s=5)
+
+@node.schedule("a", every_s=3600)
+async def fill(run):
+    while True:
+        try:
+            async with node.lock("pump"):
+                pump.on()
+                await asyncio.sleep(60)
+        except LockLost:
+            await asyncio.sleep(1)
 """
 FAN = """
 fan = node.output(25, lock="a", max_on_s=600, proof=18, stands_in={of_fan})
@@ -70,17 +95,38 @@ def after(folder, app, seconds):
         return {pin: lengths_s(project, pin) for pin in (25, 26)}, [run.result for run in runs]
 
 
-def test_a_jog_before_the_work_ends_no_row_of_overruns(tmp_path):
+def test_a_jog_before_the_work_clears_no_overrun(tmp_path):
     lengths, _ = after(tmp_path, JOG, 300)
 
     assert sum(length > 4 for length in lengths[26]) == 2
 
 
-@pytest.mark.parametrize("works, overruns", [(True, 2), (False, 1)])
-def test_an_overrun_of_another_output_counts_until_this_one_has_worked(tmp_path, works, overruns):
+@pytest.mark.parametrize("works", [True, False])
+def test_the_overruns_of_all_outputs_of_a_job_count_together(tmp_path, works):
     lengths, _ = after(tmp_path, TWO_LOADS.format(works=works), 300)
 
-    assert sum(length > 4 for length in lengths[26]) == overruns
+    assert sum(length > 4 for length in lengths[26]) == 1
+
+
+def test_a_run_that_outlives_its_overruns_is_stopped_by_the_second(tmp_path):
+    lengths, results = after(tmp_path, BLOCKS_IN_A_RUN, 200)
+
+    assert lengths[26] == pytest.approx([5, 5], abs=0.2) and results == ["stopped"]
+
+
+@pytest.mark.parametrize("days, floods", [(6.9, 2), (7.1, 3)])
+def test_an_overrun_counts_for_seven_days(tmp_path, days, floods):
+    with Project(projects.make(tmp_path, FLOAT, 1), check=False) as project:
+        (board,) = project.wait_for(lambda: project.driving(26))
+        board.set_input(32, 0)
+        project.run(60)
+        assert project._client.jobs()[0].overrun_counts_s == 7 * 24 * 3600
+
+        project.jump(hours=24 * days)
+        board.set_input(32, 1)
+        project.run(200)
+
+        assert lengths_s(project, 26) == pytest.approx([5] * floods, abs=0.2)
 
 
 @pytest.mark.parametrize("of_fan, of_heater", [(None, None), (False, True), (True, True)])

@@ -4,6 +4,7 @@ import pytest
 
 from host_tools.config import export_file
 from host_tools.ops.backup.restore import Import, exported
+from raft.app.locks.hold_format import encoded_holds
 from tests.product.harness.observers import relay_periods
 from tests.product.harness.scenes import SIX, running, until
 
@@ -53,6 +54,21 @@ def test_no_job_runs_before_its_pause_and_its_settings_are_back(tmp_path, job):
             assert owner.unpause_job("pump")
         until(pump, pump.holder)
         until(pump, lambda: not pump.holder(), 1.5)
+
+
+def test_an_import_brings_back_a_first_overrun_and_stops_no_run(tmp_path):
+    with running(tmp_path, APP % SCHEDULE, 1) as pump, pump.computer.client() as client:
+        until(pump, pump.holder)
+        client.put("_hold/pump", encoded_holds([1, 1000, 0, 0, 0, 0, 750, 0, 0, 0, 0]))
+        file = export_file.dumps(exported(client, b""))
+        assert not client.unpause_job("pump") and not client.jobs()[0].overrun_counts_s
+
+        assert restore(client, file).steps[0].key == b"_hold/pump"
+
+        (job,) = client.jobs()
+        assert (job.overrun_counts_s, job.paused_s) == (50 * 3600, 0)
+        assert job.result != "stopped"
+        assert b"_hold/pump" not in [step.key for step in restore(client, file).steps]
 
 
 def test_an_import_stops_a_run_and_never_shortens_a_pause(tmp_path):

@@ -245,7 +245,7 @@ def test_a_pause_that_is_renewed_starts_again(tmp_path):
     [STEADY, watering("every_s=9", 60), watering("every_s=9, lock='pump'", 60)],
     ids=["job", "schedule", "shared"],
 )
-def test_overruns_that_may_not_stop_the_job_rest_it_for_ever_longer(tmp_path, program):
+def test_overruns_that_may_not_stop_the_job_rest_it_each_time(tmp_path, program):
     program = program.replace('schedule("pump", every_s=9, l', 'schedule("lawn", every_s=9, l')
     with running(tmp_path, program, 1, True, max_on_s=5, stop_on_overrun=False) as pump:
         until(pump, lambda: len(periods(pump)) == 3, 120)

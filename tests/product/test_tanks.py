@@ -6,9 +6,18 @@ from host_tools.raftlib import history, hold_format, ledger
 from raft.node.server import vetoes
 from tests.product.generated import tanks
 from tests.product.generated.tanks import FILL_S, LASTING, MAX_ON_S, Tank, simulate
+from tests.product.harness.observers import relay_periods
 from tests.product.harness.scenes import said
 
 PLOTS = tanks.stuck, tanks.sticks_at_times, tanks.writes, tanks.deletion
+
+
+def overrun_once(tank):
+    """Return whether the pump works afterwards."""
+    tank.is_stuck = True
+    assert tank.await_flood()
+    tank.is_stuck = False
+    return tank.await_fill()
 
 
 @pytest.mark.slow
@@ -37,7 +46,7 @@ def test_an_output_that_opts_out_is_tried_again():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", ["cut_power", "lose_link", "update", "interrupt"])
-def test_a_takeover_does_not_end_the_row(fault):
+def test_a_takeover_does_not_clear_the_first_overrun(fault):
     with Tank(1, "exclusive", (3, 0), options={"max_on_s": 20}) as tank:
         tank.is_stuck = True
         tank.start()
@@ -47,20 +56,54 @@ def test_a_takeover_does_not_end_the_row(fault):
         tank.inflict(fault, tank.holder(), 9000)
         tank.run(200)
 
-        assert sum(tank.lengths_s()) < 2 * 20 + 8 and not tank.holder()
+        # The limit that two holders have reached together is no overrun.
+        first, *shared, second = tank.lengths_s()
+        assert (first, second) == pytest.approx((20, 20), abs=0.2) and sum(shared) < 20 + 8
+        assert ("job pump", "overrun") in tank.verdict().problems
 
 
 @pytest.mark.slow
-def test_takeovers_do_not_stop_a_job_that_times_itself():
-    with Tank(1, "exclusive", (3, 0), options={"max_on_s": FILL_S + 1}) as tank:
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_takeovers_do_not_stop_a_job_that_times_itself(nodes):
+    with Tank(1, "exclusive", (nodes, 0), options={"max_on_s": FILL_S + 1}) as tank:
         tank.start()
         for count in 1, 2, 3:
             tank.run(100, tank.holder)
             tank.run(FILL_S - 0.2)
             tank.cut_power(tank.holder(), 3000)
-            tank.run(16)
+            tank.run(30, lambda count=count: len(said(tank, "max_on_s")) == count)
 
-            assert len(said(tank, "gave_way")) == count and tank.await_fill()
+            assert len(said(tank, "max_on_s")) == count and tank.await_fill()
+        assert tank.verdict().problems == [("job pump", "unstable")] and not said(tank, "gave_way")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("event", ["blackout", "fill_store", "restore_holds"])
+def test_a_first_overrun_outlasts_regular_work_and_the_stores_hardships(event):
+    with Tank(1, "exclusive", (3, 0)) as tank:
+        tank.start()
+        overrun_once(tank)
+        getattr(tank, event)()
+
+        assert tank.await_fill() and not overrun_once(tank)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("first, second", [("old", "new"), ("new", "old")])
+def test_a_first_overrun_outlasts_an_upgrade_and_a_rollback(released, first, second):
+    with Tank(1, "exclusive", (3, 0), old=released) as tank:
+        tank.is_stuck = True
+        tank.install(getattr(tank, first))
+        tank.await_flood()
+        tank.run(2)
+        for board in tank.boards:
+            tank.install(getattr(tank, second), [board])
+            tank.run(3)
+        tank.run(200)
+
+        assert tank.floods() == 2 and ("job pump", "overrun") in tank.verdict().problems
+        periods = relay_periods(tank.boards, 0)
+        assert periods[1].start - periods[0].end >= 1000 * (2 * MAX_ON_S + 10)  # the rest
 
 
 @pytest.mark.slow

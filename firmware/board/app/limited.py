@@ -6,11 +6,12 @@ so the rest counts from then.
 The time on outlasts a lost lock. The holder shares it at the key `_on/N/LOCK`, for the lock's
 output number N, as the padded list [1, seconds, board]. A schedule's runs keep their own count.
 
-Overruns in a row (raft/app/locks/hold_format.py) count for the job that has switched the output on.
-A regular on-time ends a row: that of a run once it is done, and a short one after CALM_MS of rest.
+An output that reaches `max_on_s` loses its lock. That is an *overrun* only if it has been on for
+that long under the present taking. An overrun is reported to the job that has switched the output
+on, whose holds decide what follows (raft/app/locks/holds.py).
 """
 
-from raft.app.locks.hold_format import NOT_ON, ON_PREFIX, ON_SIZE, OWNER_SERIAL, SERIALS, STOPPED_S
+from raft.app.locks.hold_format import NOT_ON, ON_PREFIX, ON_SIZE
 from raft.interpreter import MAY_KEEP_LOCKS, sleep_ms, ticks_diff, ticks_ms
 from raft.requests import ClusterError
 from raft.state.kv import MAX_KEY
@@ -19,10 +20,8 @@ from raft.state.padded import fields_in, padded
 POLL_MS = 100
 SHARE_MS = 500
 WRITES, MIN_STEP_S, MAX_STEP_S = 16, 2, 60  # It is shared so often within `max_on_s`.
-SHORT = 4  # An on-time is short if so many fit into `max_on_s`.
-CALM_MS = 10000  # A shorter pause may be part of the work that overruns, as after a jog.
-CALM_TIMES = 10  # So many regular on-times end a row however short the pauses are.
 IDLE_MS = 60000  # An app that leaves the output off for so long has ended the count.
+CARRIED = ", with the time before a takeover"  # raft/app/locks/backoff.py looks for this.
 
 
 class Limits:
@@ -30,10 +29,6 @@ class Limits:
 
     def __init__(self, node, output) -> None:
         self._output = output
-        self._user = output.job  # the job that has it on, or had it on last
-        self._own_row = 1 + len(output.job.outputs)  # It is about to join those.
-        self._regular = None  # the taking under which it last had a regular on-time
-        self._times = 0  # of those, since its own row began
         self._switched_at = ticks_ms()
         self._taking = None  # the last that this board has had
         self._is_resting = self._is_wanted = False
@@ -59,24 +54,7 @@ class Limits:
             is_lost = self._carries and taking.left_ms() <= 0 and not taking.has_failed
             self._carried_ms = self._on_ms() if is_lost and not self._output.job.paused_s else 0
         if was_on:
-            is_long = SHORT * ticks_diff(ticks_ms(), self._switched_at) >= self._output.max_on_ms
             self._switched_at, self._is_resting = ticks_ms(), True
-            # An on-time is regular unless a lost lock, a pause or an overrun has ended it.
-            user = self._user
-            if self._output.taking.left_ms() > 0 and user.taking.left_ms() > 0:
-                self._regular = self._output.taking
-                self._times += self._row() == self._own_row
-                if is_long or not (MAY_KEEP_LOCKS and self._carries):
-                    self._end_row()
-
-    def _end_row(self) -> None:
-        if self._times and self._row() == self._own_row:
-            self._user.new_row = 0, 0
-        self._times = 0
-
-    def _row(self) -> int:
-        user = self._user
-        return user.new_row and user.new_row[0] or user.holds[OWNER_SERIAL] // SERIALS
 
     def note_release(self) -> None:
         """An app that gives the lock up ends the count, even if the output was never on here."""
@@ -92,21 +70,19 @@ class Limits:
         return self._is_resting
 
     def shorten(self, left_ms: int) -> int:
-        """For how long it may stay on; left_ms: by its lock. An overrun loses the lock."""
+        """For how long it may stay on; left_ms: by its lock. At `max_on_s` it loses the lock."""
         output = self._output
-        if output.owners:
-            self._user = output.owners[0]
-        if output.max_on_ms:
-            on_ms = self._on_ms() if MAY_KEEP_LOCKS else ticks_diff(ticks_ms(), self._switched_at)
-            left_ms = min(left_ms, output.max_on_ms - on_ms)
-        if left_ms <= 0:  # the load then rests until the lock has expired
-            if output.stops_job and output.taking.left_ms() > 0:
-                row = self._row()
-                # Another output's overrun counts too, unless this one has worked since.
-                stops = row == self._own_row or row and self._regular is not output.taking
-                self._user.new_row = self._own_row, (STOPPED_S + output.number) * bool(stops)
-                self._times = 0
-            output.taking.abandon("pin %d was on for longer than max_on_s" % output.number)
+        if output.max_on_ms and left_ms > 0:
+            own_left_ms = output.max_on_ms - ticks_diff(ticks_ms(), self._switched_at)
+            left_ms = min(left_ms, own_left_ms)
+            if MAY_KEEP_LOCKS:
+                left_ms = min(left_ms, own_left_ms - self._carried_ms)
+            if own_left_ms <= 0 and output.stops_job:
+                (output.owners or [output.job])[0].overrun = [output]
+            if left_ms <= 0:  # The load then rests until the lock has expired.
+                reason = "pin %d was on for longer than max_on_s" % output.number
+                is_carried = MAY_KEEP_LOCKS and own_left_ms > 0
+                output.taking.abandon(reason + CARRIED if is_carried else reason)
         return left_ms
 
     def _on_ms(self) -> int:
@@ -122,9 +98,6 @@ class Limits:
         known, has_read, stored_s, idle_ms = None, False, 0, 0
         while self._carries:
             await sleep_ms(SHARE_MS)
-            is_calm = not output.is_active and ticks_diff(ticks_ms(), self._switched_at) >= CALM_MS
-            if is_calm or self._times >= CALM_TIMES:
-                self._end_row()
             idle_ms = idle_ms + SHARE_MS if output.taking and not output.owners else 0
             if idle_ms >= min(IDLE_MS, output.max_on_ms) + output.rest_ms:
                 self._carried_ms = idle_ms = 0

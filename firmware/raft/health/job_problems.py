@@ -4,7 +4,7 @@ from raft.health.summaries import is_ready
 
 PHRASES = {
     "no_holder": "has no holder",
-    "overrun": "is stopped, since an output exceeded max_on_s twice in a row",
+    "overrun": "is stopped, since an output exceeded max_on_s twice within seven days",
     "failed": "has failed",
     "cut": "had its last run cut",
     "missed": "missed its last run",

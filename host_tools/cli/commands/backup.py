@@ -63,8 +63,9 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
         "Sessions and apps' own state machines aren't included.",
         err=True,
     )
-    if saved := pauses.saved({key: entry.value for key, entry in contents.entries.items()}):
-        click.echo(f"Pauses included: {named([*map(pauses.name_of, saved)])}.", err=True)
+    saved = pauses.saved({key: entry.value for key, entry in contents.entries.items()})
+    if paused := [pauses.name_of(key) for key, value in saved.items() if pauses.length_s(value)]:
+        click.echo(f"Pauses included: {named(paused)}.", err=True)
 
 
 def save(contents: Contents, output: str) -> None:
@@ -202,6 +203,8 @@ def _verb(step: Step) -> str:
 def _line(step: Step, plan: Import) -> str:
     line = f"{_verb(step):6} {shown(step.key)}"
     if step.key in plan.pauses and step.new:
+        if not pauses.length_s(step.new.value):
+            return f"{line} (the job's first overrun counts)"
         return f"{line} (the job is paused {pauses.words(step.new.value)})"
     if step.old == step.new:
         return f"{line} (as a lock)"

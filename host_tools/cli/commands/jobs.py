@@ -67,7 +67,7 @@ def _seconds(ctx: click.Context, param: object, given: str | None) -> int | None
     "--for", "for_s", metavar="DURATION", callback=_seconds,
     help="With --pause: such as 30m, 12h or 2d.  [default: until --unpause]",
 )  # fmt: skip
-@click.option("--unpause", metavar="NAME", help="End this job's pause, or its stop after overruns.")
+@click.option("--unpause", metavar="NAME", help="End this job's pause, and clear its overruns.")
 @cluster_option
 @timeout_option
 @json_option
@@ -156,8 +156,11 @@ def _stop_line(client: Client, name: str) -> str:
 
 
 def _unpause(client: Client, name: str) -> Report:
+    had_overrun = schedules.overrun_counts_s(holds_of(client, name))
     was_paused = client.unpause_job(name)
     sentence = f"The pause of {name} has ended." if was_paused else f"{name} wasn't paused."
+    if had_overrun:
+        sentence += " Its overrun no longer counts."
     return {"name": name, "was_paused": was_paused}, sentence
 
 
@@ -285,3 +288,5 @@ def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
         yield reason(job.reason)
     if job.paused_s != 0:
         yield advice.pause_words(job.paused_s)
+    if job.overrun_counts_s:
+        yield advice.overrun_words(job.name, job.overrun_counts_s)

@@ -11,7 +11,7 @@ from host_tools.client.reports.status import (
     JobReport,
     parsed,
 )
-from host_tools.raftlib import control, hold_format, ledger, padded
+from host_tools.raftlib import control, hold_format, ledger, overruns, padded
 
 Record = ledger.Record
 PREFIX = ledger.PREFIX
@@ -60,6 +60,7 @@ class Job:
     lock_paused_s: int | None = 0  # as `paused_s`, of its shared lock
     last_min_age_s: int | None = None  # see `Run`
     is_interrupted: bool = False  # `result` is RUNNING, but `last_board` doesn't report the run
+    overrun_counts_s: int = 0  # for which a first overrun of `max_on_s` still counts, to an hour
 
     @property
     def shown_result(self) -> str | None:
@@ -101,6 +102,11 @@ def holds(value: bytes | None) -> list[int] | None:
 def held_s(fields: list[int] | None) -> int:
     """The longer pause of those holds."""
     return max(fields[hold_format.OWNER_S], fields[hold_format.APP_S]) if fields else 0
+
+
+def overrun_counts_s(fields: list[int] | None) -> int:
+    """As `Job.overrun_counts_s`, of those holds."""
+    return 3600 * overruns.counting_h(fields) if fields else 0
 
 
 def pause_left_s(seconds: int) -> int | None:

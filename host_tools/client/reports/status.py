@@ -559,7 +559,7 @@ class Status:
 
     @property
     def stopping_pins(self) -> Sequence[int]:
-        """The outputs whose second overrun in a row stops their job."""
+        """The outputs whose second overrun stops their job."""
         return tuple(self.fields.get("stops", ()))
 
     @property

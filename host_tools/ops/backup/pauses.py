@@ -1,11 +1,11 @@
-"""The pauses of jobs in a backup: each is a key `_hold/NAME` that has none of the other holds."""
+"""The pauses and overruns of jobs in a backup: a key `_hold/NAME` without the other holds."""
 
 from collections.abc import Mapping
 
 from host_tools import text
 from host_tools.client import Client, jobs
 from host_tools.client.reports import schedules
-from host_tools.raftlib import control, hold_format, ledger
+from host_tools.raftlib import control, hold_format, ledger, overruns
 
 FIELDS = hold_format.OWNER_S, hold_format.APP_S
 MAX_S = hold_format.STOPPED_S + 127  # A stop after overruns names its pin.
@@ -13,7 +13,7 @@ LAG_S = 120  # A record repeats the pause of the holds, and the two are counted 
 
 
 def saved(values: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
-    """The keys and values that stand for the pauses among those of a store."""
+    """The keys and values that stand for the pauses and overruns among those of a store."""
     found = {}
     for key, value in values.items():
         if key.startswith(hold_format.PREFIX) and len(value) == hold_format.SIZE:
@@ -26,7 +26,7 @@ def saved(values: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
             if not held_s or paused_s > held_s + LAG_S:
                 owners = hold_format.encoded_holds(hold_format.first_holds(paused_s))
                 found[hold_key] = _longer(found.get(hold_key), owners)
-    return {key: value for key, value in found.items() if length_s(value)}
+    return {key: value for key, value in found.items() if length_s(value) or _counting_h(value)}
 
 
 def length_s(value: bytes | None) -> int:
@@ -34,7 +34,7 @@ def length_s(value: bytes | None) -> int:
 
 
 def merged(client: Client, key: bytes, live: bytes | None, pause: bytes) -> bytes:
-    """The holds `live` with that saved pause. Of two pauses, the longer one stays."""
+    """The holds `live` with that saved pause. Of two pauses or overruns, the longer one stays."""
     record_key = _record_key(key)
     present = saved({key: live or b"", record_key: client.get(record_key) or b""})
     return _longer(_longer(live, present.get(key)), pause)
@@ -43,6 +43,8 @@ def merged(client: Client, key: bytes, live: bytes | None, pause: bytes) -> byte
 def restore(client: Client, key: bytes, pause: bytes) -> None:
     """Raises ClusterError."""
     holds = jobs.change(client, key, lambda live: merged(client, key, live, pause))
+    if not length_s(pause):  # The file has only a first overrun, which stops no run.
+        return
 
     def in_record(value: bytes | None) -> bytes:
         control.order_record(record := ledger.Record(value), _fields(holds), length_s(holds))
@@ -55,8 +57,8 @@ def restore(client: Client, key: bytes, pause: bytes) -> None:
 
 def is_in_force(client: Client, key: bytes, pause: bytes) -> bool:
     """False if the job's record, which repeats the holds, lacks that pause."""
-    record = ledger.Record(client.get(_record_key(key)))
-    return not record.is_stored or record.paused_s > max(0, length_s(pause) - LAG_S)
+    record, paused_s = ledger.Record(client.get(_record_key(key))), length_s(pause)
+    return not (record.is_stored and paused_s) or record.paused_s > max(0, paused_s - LAG_S)
 
 
 def words(value: bytes) -> str:
@@ -77,8 +79,14 @@ def _fields(value: bytes | None) -> list[int]:
     return schedules.holds(value) or list(hold_format.NO_HOLDS)
 
 
+def _counting_h(value: bytes | None) -> int:
+    return overruns.counting_h(_fields(value))
+
+
 def _longer(value: bytes | None, other: bytes | None) -> bytes:
     holds = _fields(value)
     for field in FIELDS:
         holds[field] = min(max(holds[field], _fields(other)[field]), MAX_S)
+    if _counting_h(other) > _counting_h(value):
+        overruns.set_counting_h(holds, _counting_h(other))
     return hold_format.encoded_holds(holds)

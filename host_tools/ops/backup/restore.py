@@ -188,7 +188,7 @@ class Import:
         for key, pause in sorted(self.pauses.items()):
             live = self._client.get(key)
             new = pauses.merged(self._client, key, live, pause)
-            if pauses.length_s(new) > pauses.length_s(pause):
+            if pauses.length_s(new) > pauses.length_s(pause) > 0:
                 self.longer_pauses[key] = new
             if new != live or not pauses.is_in_force(self._client, key, new):
                 steps.append(Step(key, None if live is None else Entry(live), Entry(new)))

@@ -56,7 +56,9 @@ def summaries(
             what = what.replace(UNREPORTED, f"{UNREPORTED}, but a busy node may run it", 1)
         own = (holds or {}).get(name)
         if own and (rest_s := own[hold_format.REST_S]):
-            what += f"; after an overrun, all boards rest for up to {text.duration(1000 * rest_s)}"
+            what += f"; after max_on_s, all boards rest for up to {text.duration(1000 * rest_s)}"
+        if counts_s := schedules.overrun_counts_s(own):
+            what += f"; {overrun_words(name, counts_s)}"
         if paused_s := max(schedules.held_s(own), *(job.paused_s for job in boards)):
             what += f"; {pause_words(schedules.pause_left_s(paused_s))}"
         type_ = "failed" if any(job.state == "failed" for job in boards) else "no_holder"
@@ -74,6 +76,15 @@ def stop(name: str, pin: int) -> Trouble:
     what = f"it is stopped, since {OVERRUN.format(pin=pin)}"
     remedy = REMEDIES["overrun"].replace("NAME", quote(name))
     return Trouble(f"job {name}", what, remedy, "overrun")
+
+
+def overrun_words(name: str, seconds: int) -> str:
+    """seconds: as `Job.overrun_counts_s`."""
+    left = text.duration(1000 * seconds)
+    return (
+        f"it has exceeded max_on_s once, and a second overrun within {left} stops it "
+        f"(`raftctl jobs --unpause {quote(name)}` clears the first)"
+    )
 
 
 def pause_words(seconds: int | None) -> str:

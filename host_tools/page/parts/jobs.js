@@ -78,7 +78,7 @@ export class JobCard {
     this.badge.className = `pill ${isRunning ? "on" : phase}`;
     setText(this.unpause, isStopped ? "End the stop" : "End the pause");
     setText(this.problem, state && isStopped
-      ? `Pin ${state.overrun_pin} was on for longer than its safety limit, twice in a row.`
+      ? `Pin ${state.overrun_pin} was on for longer than its safety limit, twice within seven days.`
       : [PROBLEMS[state?.problem], reason && capitalized(reasonText(reason))].filter(Boolean).join(" "));
     setText(this.activity, this.activityText(isSchedule, holder));
     this.run.hidden = this.stop.hidden = !isSchedule;

@@ -48,7 +48,7 @@ const VERDICTS = [
   [/\bis overfull/g, "has no room for all data"],
   [/\bdiffer in their (keys and values|state machines)/g, "have different data"],
   [/\bhas no proof that its load runs/g, "is switched on, but its load doesn't run"],
-  [/\bexceeded max_on_s (twice in a row) \(.*?` ends that\)/g, "was on for too long $1 (“End the stop” ends that)"],
+  [/\bexceeded max_on_s (twice [a-z ]+) \(.*?` ends that\)/g, "was on for too long $1 (“End the stop” ends that)"],
   [/\bhas ended with an exception/g, "has ended with an error"],
 ];
 

@@ -51,7 +51,7 @@ class Output:
     taking = True
 
     def __init__(self, job, *owners):
-        self.number, self.owners = len(job.outputs), list(owners)
+        self.job, self.number, self.owners = job, len(job.outputs), list(owners)
         job.outputs += (self,)
 
     def switch_on(self):
@@ -118,7 +118,7 @@ class Node:
     def holds(self):
         """The stored holds of the job "a" that aren't 0, in the terms of `holds_of`."""
         holds = fields_in(self[b"_hold/a"], hold_format.NO_HOLDS)
-        names = "OWNER_S", "APP_S", "REST_S", "SERIES_S", "STOP"
+        names = "OWNER_S", "APP_S", "REST_S", "COUNTING_H", "STOP"
         return holds and {name: n for name in names if (n := holds[getattr(hold_format, name)])}
 
     def become_client(self):

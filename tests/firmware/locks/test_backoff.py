@@ -6,6 +6,7 @@ import pytest
 
 from raft.app.locks import backoff
 from raft.app.locks.job import Job
+from raft.app.locks.locking import HELD, LOST
 from tests.firmware.locks.bench import assert_has, having
 
 
@@ -34,7 +35,7 @@ def test_the_pause_after_a_failure(node, fields, ran_s, how, expected):
     assert not node.holds()
 
 
-@pytest.mark.parametrize("runs, holds", [(0, {"REST_S": 5, "SERIES_S": 3600}), (1, None)])
+@pytest.mark.parametrize("runs, holds", [(0, {"REST_S": 5}), (1, None)])
 def test_an_overrun_rests_the_lock_unless_a_schedule_had_borrowed_it(node, runs, holds):
     job = Job(node, b"a")
     taking = having(job.new_taking(4), is_abandoned=True)
@@ -44,6 +45,18 @@ def test_an_overrun_rests_the_lock_unless_a_schedule_had_borrowed_it(node, runs,
     node.run(1)
 
     assert node.holds() == holds
+
+
+def test_a_limit_that_a_former_holder_has_shortened_rests_the_lock_without_a_failure(node):
+    job, node.loop.now_s = having(Job(node, b"a"), state="running"), 9
+    taking = having(job.new_taking(4), state=HELD)
+    taking.abandon("pin 26" + backoff.CARRIED)
+
+    job.note_end(taking, LOST, None)
+    node.run(1)
+
+    assert_has(job, state="waiting", pause_s=0)
+    assert node.holds() == {"REST_S": 22} and not node.events
 
 
 def held(number, start_s, end_s):

@@ -16,7 +16,7 @@ from tests.firmware.locks.bench import having, hold_value
         ({"OWNER_S": FOR_EVER_S, "APP_S": 8}, {}, 10, {"OWNER_S": FOR_EVER_S}),
         ({"OWNER_S": 8, "APP_S": 8}, {"OWNER_SERIAL": 1}, 10, {"OWNER_S": 5}),
         ({"OWNER_S": 8, "APP_S": 8}, {"APP_SERIAL": 1}, 10, {"APP_S": 5}),
-        ({"REST_S": 8, "APP_S": 8}, {"LAST_REST_S": 1}, 10, {"REST_S": 5}),
+        ({"REST_S": 8, "APP_S": 8}, {"APP_SERIAL": 1}, 10, {"APP_S": 5}),
         ({"REST_S": 8}, {"REST_S": 9}, 10, {"REST_S": 9}),
     ],
 )
@@ -49,10 +49,10 @@ def test_a_new_holder_reserves_the_key_and_adopts_a_pause(node, fields, value, p
     assert node.holds() == holds
 
 
-@pytest.mark.parametrize("series_s, rest_s", [(0, 7), (9, 44)])
-def test_an_overrun_in_a_series_doubles_the_rest(node, series_s, rest_s):
-    node.faults[b"_hold/a"] = [hold_value(SERIES_S=series_s, LAST_REST_S=20)]
+@pytest.mark.parametrize("stored_s, rest_s", [(0, 7), (20, 21)])
+def test_a_rest_is_longer_than_the_one_that_it_replaces(node, stored_s, rest_s):
+    node.faults[b"_hold/a"] = [hold_value(REST_S=stored_s)]
 
     node.finish(rest_after_overrun(Job(node, b"a"), 3, 4))
 
-    assert node.holds()["REST_S"] == rest_s
+    assert node.holds() == {"REST_S": rest_s}

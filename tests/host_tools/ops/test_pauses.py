@@ -36,3 +36,12 @@ def test_of_the_holds_only_the_pauses_are_kept(held, recorded_s, saved):
     assert not ledger.Record(json.dumps(kept.pop(b"_jobs/a")).encode()).paused_s
     assert kept == ({b"_hold/a": [1, 0, *saved, *[0] * OTHERS]} if saved else {})
     assert [*for_backup(entries, b"_jobs/")] == [b"_jobs/a"]
+
+
+@pytest.mark.parametrize("stored, saved", [(750, 750), (60, 868)], ids=["today's", "of 0.9.0"])
+def test_a_first_overrun_is_kept_without_its_rest(stored, saved):
+    holds = hold_format.encoded_holds([1, 3007, 0, 0, 70, 0, stored, 1, 1, 1, 1])
+
+    kept = for_backup({b"_hold/a": Entry(holds)})
+
+    assert json.loads(kept[b"_hold/a"].value) == [1, 1000, 0, 0, 0, 0, saved, 0, 0, 0, 0]

@@ -181,7 +181,9 @@ def test_a_requested_run_that_has_not_started_is_named_until_one_does(browser, b
 def test_a_stop_after_overruns_names_its_pin_and_can_be_ended(browser, board):
     board.state = [*STATE, ["exclusive", "heat", {"paused_s": None, "overrun_pin": 26}]]
 
-    Owner(browser).sees("#jobs", "Pin 26 was on for longer than its safety limit, twice in a row.")
+    Owner(browser).sees(
+        "#jobs", "Pin 26 was on for longer than its safety limit, twice within seven days."
+    )
     Owner(browser).sees("#jobs", "End the stop")
 
 

@@ -149,6 +149,14 @@ class Tank(Pump):
                     for number in range(1000):
                         client.put(f"filler/{size}.{number}", "x" * size)
 
+    def restore_holds(self):
+        """As an export, and an import into a new cluster."""
+        key = b"_hold/" + self.job.encode()
+        with self.computer.client() as client:
+            saved = pauses.saved({key: client.get(key)})[key]
+            client.delete(key)
+            pauses.restore(client, key, saved)
+
     def verdict(self):
         with self.computer.client() as client:
             return survey.take(client, 1).verdict
@@ -193,11 +201,8 @@ def stuck(tank, random):
     board.boot.loop.call_soon(board.node.beside, "test", board.node.job_control(tank.job).unpause)
     with tank.computer.client() as client:
         client.pause_job(tank.job, 1)
-        if random.random() < 0.3:  # as a restore into a new cluster
-            key = b"_hold/" + tank.job.encode()
-            saved = pauses.saved({key: client.get(key)})[key]
-            client.delete(key)
-            pauses.restore(client, key, saved)
+    if random.random() < 0.3:
+        tank.restore_holds()
     if tank.old:
         tank.install(tank.old, tank.boards[1:] or tank.boards)
     tank.run(REST_S)
@@ -216,15 +221,22 @@ def stuck(tank, random):
 
 
 def sticks_at_times(tank, random):
-    """A regular on-time lies between any two overruns, so the job never stops."""
+    """Regular on-times lie between the overruns. Only the owner's unpause clears the first."""
     tank.start()
-    for _ in range(3):
+    for is_cleared in True, False:
         tank.is_stuck = True
         tank.await_flood()
         tank.is_stuck = False
-        if not tank.await_fill():
-            return f"the job has stopped: {tank.lengths_s()}"
-    return ""
+        if not (tank.await_fill() and tank.await_fill()):
+            return f"one overrun has stopped the job: {tank.lengths_s()}"
+        if is_cleared:
+            with tank.computer.client() as client:
+                client.unpause_job(tank.job)
+    random.choice((tank.blackout, tank.fill_store, tank.restore_holds, tank.await_fill))()
+    tank.is_stuck = True
+    tank.await_flood()
+    tank.is_stuck = False
+    return f"the pump goes on after two overruns: {tank.lengths_s()}" if tank.await_fill() else ""
 
 
 def writes(tank, random):

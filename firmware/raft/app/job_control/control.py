@@ -13,10 +13,10 @@ from raft.app.locks.hold_format import (
     FOR_EVER_S,
     OWNER_S,
     OWNER_SERIAL,
-    SERIALS,
     STOP,
     STOPPED_S,
 )
+from raft.app.locks.overruns import advance_serial, set_counting_h
 from raft.app.schedules.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history
 from raft.app.schedules.ledger import ALL_DONE_S
 from raft.state.counters import holder_in
@@ -57,7 +57,7 @@ def pause_length(seconds) -> int:
 def order_holds(holds: list, pause_s, is_owner: bool) -> None:
     """pause_s: the new pause, 0 to end it, or None for a stop. The owner's replaces the app's.
 
-    Only the owner's 0 ends the stop after overruns, and their row.
+    Only the owner's 0 ends the stop after overruns, and clears a first overrun.
     """
     if pause_s is None:
         holds[STOP] = 1
@@ -66,8 +66,10 @@ def order_holds(holds: list, pause_s, is_owner: bool) -> None:
     holds[APP_S] = 0
     if not (pause_s and holds[field] >= STOPPED_S):
         holds[field] = pause_s
-    row = holds[serial] // SERIALS if pause_s else 0
-    holds[serial] = SERIALS * row + (holds[serial] + (0 < pause_s < FOR_EVER_S)) % SERIALS
+    if 0 < pause_s < FOR_EVER_S:
+        advance_serial(holds, serial)
+    if is_owner and not pause_s:
+        set_counting_h(holds, 0)
 
 
 def stoppable(record) -> str:

@@ -1,7 +1,7 @@
 """An app's handle on a job. It loads commands.py when a command is given."""
 
 from raft import requests
-from raft.app.locks.hold_format import FOR_EVER_S, STOPPED_S
+from raft.app.locks.hold_format import FOR_EVER_S
 from raft.app.schedules.history import PREFIX as HISTORY_PREFIX
 from raft.state.records import STEADY
 
@@ -30,12 +30,14 @@ class Control:
         from raft.app.job_control.commands import current_record
 
         record = await current_record(self)
+        from raft.app.locks.overruns import stopping_pin
+
         return {
             "runs": record.number, "result": record.result if record.result != "new" else None,
             "board": record.board or None, "next_utc": record.next_due or None,
             "missed": record.missed, "cut": record.cuts, "problem": record.problem,
             "paused_s": None if record.paused_s >= FOR_EVER_S else record.paused_s,
-            "overrun_pin": record.paused_s - STOPPED_S if record.paused_s >= STOPPED_S else None,
+            "overrun_pin": stopping_pin(record.paused_s),
         }  # fmt: skip
 
     async def history(self) -> list:

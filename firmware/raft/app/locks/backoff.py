@@ -25,25 +25,29 @@ REST_S = 50  # less than MAX_DECLINED_S, so that it fits between the tries of a 
 WELL_S, RESTED_S = 3600, 300
 MAX_BENCHED = 64  # turns of other boards
 POLL_MS = 500
+# This ends the reason of a limit that is no overrun. board/app/limited.py has a copy, since a
+# shared constant would stay in the heap of every app.
+CARRIED = ", with the time before a takeover"
 
 
 def note_failure(job, taking, error, has_declined: bool) -> None:
     """Give the job (job.Job) its next pause. taking: of its lock, which is being left."""
     events = job.node.events
-    if job.new_row == (0, 0):  # An on-time that a failure has ended wasn't regular.
-        job.new_row = ()
     ran_s = (events.uptime() - job.started_ms) // 1000
     pause_s = max(1, 2 * job.pause_s, min(2 * ran_s, FIRST_S))
     if not taking.has_failed and (ran_s >= WELL_S or ran_s - job.on_ms // 1000 >= RESTED_S):
         pause_s = 1
-    job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))
-    _begin_pause(job, pause_s, has_declined)
-    events("gave_way", name=job.key.decode(), reason=job.reason, retry_s=job.pause_s)
-    # An overrun counts for all boards. That of a run on a shared lock counts for its schedule.
+    if taking.loss.endswith(CARRIED):
+        job.start_over()  # A former holder has used up a part of `max_on_s`, which is no failure.
+    else:
+        job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))
+        _begin_pause(job, pause_s, has_declined)
+        events("gave_way", name=job.key.decode(), reason=job.reason, retry_s=job.pause_s)
+    # After `max_on_s` all boards rest. For a run on a shared lock, that rest is its schedule's.
     if taking.is_abandoned and taking not in [one.shared.taking for one in job.sharers]:
         from raft.app.locks.holds import rest_after_overrun
 
-        job.node.beside("job", rest_after_overrun, job, job.pause_s, taking.ttl_s)
+        job.node.beside("job", rest_after_overrun, job, min(pause_s, MAX_S), taking.ttl_s)
 
 
 def _begin_pause(job, pause_s: int, has_declined: bool) -> None:

@@ -1,13 +1,7 @@
 """A job's *holds* keep it from running on all boards. They are a padded list at `_hold/NAME`.
 
 Times are the seconds that are left. Any board counts them down (holds.py), so they need no common
-clock.
-
-Overruns of `max_on_s` use spare values of two fields:
-
-- The thousands of OWNER_SERIAL are the *row*: 0, or 1 + the place among its lock's outputs of the
-  output that has overrun, and hasn't had a regular on-time since.
-- An overrun while there is a row stops the job. OWNER_S is then STOPPED_S + the pin's number.
+clock. overruns.py says how they hold the overruns of `max_on_s`.
 """
 
 from raft.state.kv import MAX_KEY
@@ -19,9 +13,9 @@ SIZE = 60
 OWNER_SERIAL = 1  # changes with each pause of the owner, so that a renewed one starts again
 OWNER_S = 2  # the owner's pause
 APP_S = 3  # the app's pause
-REST_S = 4  # the rest after an overrun
-SERIES_S = 5  # in which another overrun doubles the rest
-LAST_REST_S = 6
+REST_S = 4  # the rest after an output has reached its `max_on_s`
+SERIES_S = 5  # Only version 0.9.0 reads this: for so long, it doubles each further rest.
+COUNTING_H = 6  # for which a first overrun counts (overruns.py)
 STOP = 7  # 1 from a stop until nothing is running or due
 APP_SERIAL = 8  # the same as OWNER_SERIAL for the app
 LOCK_ID = 9  # of a schedule's shared lock (`lock_id` in holds.py), or 0
@@ -32,7 +26,6 @@ NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0
 ON_PREFIX, ON_SIZE, NOT_ON = b"_on/", 14, (1, 0, 0)
 FOR_EVER_S = 100_000_000  # of a pause without an end
 STOPPED_S = FOR_EVER_S + 1
-SERIALS = 1000  # after which a serial wraps
 
 # Each change of holders counts for two minutes, and all of them for at most thirteen. A job is
 # unstable while more than four changes count.

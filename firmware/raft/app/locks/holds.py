@@ -6,23 +6,21 @@ from raft.app.locks.hold_format import (
     APP_S,
     APP_SERIAL,
     CHANGE_MS,
+    COUNTING_H,
     FOR_EVER_S,
-    LAST_REST_S,
     LOCK_ID,
     MAX_UNSTABLE_MS,
     NO_HOLDS,
     OWNER_S,
     OWNER_SERIAL,
     REST_S,
-    SERIALS,
-    SERIES_S,
-    STOPPED_S,
     UNSTABLE_MS,
     UNSTABLE_S,
     encoded_holds,
     first_holds,
     hold_key,
 )
+from raft.app.locks.overruns import WEEK_H, counting_h, set_counting_h, set_stop, stopping_pin
 from raft.requests import ClusterError
 from raft.state.padded import fields_in
 
@@ -34,8 +32,7 @@ if TYPE_CHECKING:
 
 CHECKPOINT_S = 60
 UNSTABLE_REVIEW_S = 16
-MAX_REST_S = 600
-SERIES_LENGTH_S = 3600
+HOUR_S = 3600
 ATTEMPTS = 5
 MAX_LOCK_ID = 9_999_999
 
@@ -50,7 +47,6 @@ async def review(job: "Job", value: "bytes | None", paused_s: int) -> None:
     is_new_holder = job.state == "running" and not job.review_at_s
     known_s = job.holds[UNSTABLE_S]
     _note(job, value)
-    _review_row(job)
     unstable_s = _share_instability(job, known_s)
     shared_id = await _review_lock(job) if job.state == "running" else job.holds[LOCK_ID]
     if is_new_holder and (value is None or paused_s and not job.paused_s):
@@ -58,28 +54,13 @@ async def review(job: "Job", value: "bytes | None", paused_s: int) -> None:
         holds = first_holds(paused_s)
     elif job.clock_ms() // 1000 >= job.review_at_s:
         holds = _counted_down(job)
-    elif unstable_s != job.holds[UNSTABLE_S] or shared_id != job.holds[LOCK_ID] or _has_row(job):
+    elif unstable_s != job.holds[UNSTABLE_S] or shared_id != job.holds[LOCK_ID] or job.overrun:
         holds = list(job.holds)
     else:
         return
     holds[UNSTABLE_S], holds[LOCK_ID] = unstable_s, shared_id
     if value == job.hold_value:  # Another task may have read newer holds meanwhile.
         await _store(job, holds)
-
-
-def _review_row(job: "Job") -> None:
-    """A run ends the row only if it is done, since a later step of it may overrun."""
-    if job.new_row == (0, 0) and job.schedule:
-        if job.schedule.record.result not in ("running", "done"):
-            job.new_row = ()
-
-
-def _has_row(job: "Job") -> bool:
-    """Whether its `new_row` is ready to be stored."""
-    if job.new_row == (0, 0) and job.schedule:
-        return not job.run and job.schedule.record.result == "done"
-    # The run that has overrun is recorded first, or it would count as stopped on request.
-    return bool(job.new_row) and not (job.new_row[1] and job.schedule and job.schedule.view.run)
 
 
 async def _review_lock(job: "Job") -> int:
@@ -122,33 +103,40 @@ def _note(job: "Job", value: "bytes | None") -> None:
     """Each time ends by this board's clock, counted from when the board first saw it."""
     holds, now_s = fields_in(value, NO_HOLDS) or NO_HOLDS, job.clock_ms() // 1000
     ends, job.review_at_s = list(job.hold_ends), now_s + FOR_EVER_S
-    for field in range(OWNER_S, SERIES_S + 1):
+    for field in OWNER_S, APP_S, REST_S:
         left_s, end_s = holds[field], now_s + 1 + holds[field]
         ends[field] = end_s if _is_renewed(job.holds, holds, field) else min(ends[field], end_s)
         if 0 < left_s < FOR_EVER_S:
             job.review_at_s = min(job.review_at_s, ends[field] - max(0, left_s - CHECKPOINT_S))
-    if holds[OWNER_S] >= STOPPED_S:
-        job.overrun_pin = holds[OWNER_S] - STOPPED_S
-    elif job.overrun_pin is not None:
-        job.overrun_pin = None
-        if job.state == "failed":
+    hours = counting_h(holds)
+    if hours != counting_h(job.holds):
+        ends[COUNTING_H] = now_s + 1 + HOUR_S * hours
+    if hours:  # It is counted down once an hour, which spares the flash.
+        job.review_at_s = min(job.review_at_s, ends[COUNTING_H] - HOUR_S * (hours - 1))
+    pin = stopping_pin(holds[OWNER_S])
+    if pin != job.overrun_pin:
+        job.overrun_pin = pin
+        if pin is None and job.state == "failed":
             job.start_over()  # The owner has ended the stop, and with it the failure.
     # Most jobs are never held, and share one tuple of zeros.
     job.hold_value, job.holds = value, NO_HOLDS if tuple(holds) == NO_HOLDS else holds
-    job.hold_ends = ends if any(holds[OWNER_S : SERIES_S + 1]) else NO_HOLDS
+    job.hold_ends = ends if hours or any(holds[OWNER_S : REST_S + 1]) else NO_HOLDS
     job.paused_s = max(holds[OWNER_S], holds[APP_S])
 
 
 def _is_renewed(old: "Sequence[int]", new: "Sequence[int]", field: int) -> bool:
-    serial = OWNER_SERIAL if field == OWNER_S else APP_SERIAL if field == APP_S else LAST_REST_S
-    return new[field] > old[field] or new[serial] != old[serial]
+    serial = OWNER_SERIAL if field == OWNER_S else APP_SERIAL
+    return new[field] > old[field] or field != REST_S and new[serial] != old[serial]
 
 
 def _counted_down(job: "Job") -> list:
-    holds = list(job.holds)
-    for field in range(OWNER_S, SERIES_S + 1):
+    holds, now_s = list(job.holds), job.clock_ms() // 1000
+    for field in OWNER_S, APP_S, REST_S:
         if holds[field] < FOR_EVER_S:
-            holds[field] = max(0, min(holds[field], job.hold_ends[field] - job.clock_ms() // 1000))
+            holds[field] = max(0, min(holds[field], job.hold_ends[field] - now_s))
+    hours = max(0, (job.hold_ends[COUNTING_H] - now_s + HOUR_S - 1) // HOUR_S)
+    if hours < counting_h(holds):
+        set_counting_h(holds, hours)
     return holds
 
 
@@ -159,27 +147,43 @@ async def clear(job: "Job", field: int) -> None:
     await _store(job, holds)
 
 
-async def rest_after_overrun(job: "Job", first_s: int, ttl_s: int) -> None:
-    """Make all boards wait as long as a single board would, after the lock has expired."""
+async def rest_after_overrun(job: "Job", pause_s: int, ttl_s: int) -> None:
+    """Make all boards wait as long as this one does, after the lock has expired."""
     for _ in range(ATTEMPTS):
         holds = _counted_down(job)
-        rest_s = min(max(first_s, 2 * holds[LAST_REST_S] if holds[SERIES_S] else 0), MAX_REST_S)
-        holds[REST_S], holds[SERIES_S], holds[LAST_REST_S] = rest_s + ttl_s, SERIES_LENGTH_S, rest_s
+        # The boards take only a longer time than the stored one for a new rest.
+        holds[REST_S] = max(pause_s + ttl_s, job.holds[REST_S] + 1)
         if await _store(job, holds):
             return
         await job.read_holds(0)
 
 
+def _add_overrun(job: "Job", overrun: list, holds: list) -> bool:
+    """Put the job's `overrun` into those holds. Returns False if that has to wait."""
+    # This is decided only once. A write with an unknown outcome is repeated, and mustn't then find
+    # its own overrun and take it for an earlier one.
+    if len(overrun) == 1:
+        overrun.append(counting_h(holds) > 0)
+    output, is_second = overrun
+    schedule = job.schedule
+    run_locks = (job, schedule.shared and schedule.shared.job) if schedule else ()
+    if not is_second:
+        set_counting_h(holds, WEEK_H)
+    elif output.job in run_locks and schedule.view.run:
+        return False  # The run that it has cut is recorded first, or it would count as stopped.
+    else:
+        set_stop(holds, output.number)
+    return True
+
+
 async def _store(job: "Job", holds: list) -> bool:
-    """Adds the job's `new_row`. That may be repeated, since a write's outcome can stay unknown."""
-    new_row = _has_row(job) and job.new_row
-    if new_row:
-        holds[OWNER_SERIAL] = SERIALS * new_row[0] + holds[OWNER_SERIAL] % SERIALS
-        holds[OWNER_S] = max(holds[OWNER_S], new_row[1])
+    """Write those holds, with the job's `overrun`. Returns whether that has certainly happened."""
+    overrun = job.overrun
+    has_overrun = overrun and _add_overrun(job, overrun, holds)
     try:
         is_stored = await job.swap(hold_key(job.key), job.hold_value, encoded_holds(holds))
     except ClusterError:
         return False
-    if is_stored and job.new_row is new_row:
-        job.new_row = ()
+    if is_stored and has_overrun and job.overrun is overrun:
+        job.overrun = None
     return is_stored

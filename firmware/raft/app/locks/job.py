@@ -88,7 +88,9 @@ class Job:
     hold_value: "bytes | None" = None
     paused_s = review_at_s = 0
     overrun_pin: "int | None" = None  # whose overruns have stopped it
-    new_row: tuple = ()  # (row, pause) from board/app/limited.py, until holds.py has stored them
+    # board/app/limited.py reports an overrun as [output]. holds.py appends whether it is the
+    # second, and clears this once it is stored.
+    overrun: "list | None" = None
     skipped_ms = 0  # that a simulation has jumped over
     _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire
     unstable_until = changed_ms = 0  # the latter is the uptime at the last `note_change`
@@ -190,8 +192,7 @@ class Job:
     async def read_holds(self, paused_s: int, needs_settings: bool = False) -> None:
         """paused_s: by its schedule's record."""
         value = await self.stored(hold_key(self.key), needs_settings)
-        is_due = self.new_row and not self.run or self.clock_ms() // 1000 >= self.review_at_s
-        if value != self.hold_value or is_due:
+        if value != self.hold_value or self.overrun or self.clock_ms() // 1000 >= self.review_at_s:
             from raft.app.locks.holds import review
 
             await review(self, value, paused_s)
@@ -232,7 +233,7 @@ class Job:
         if is_granted and self._expiry:  # Count it now, because the load may reset this board too.
             self.took_expired = self.review_at_s = 1
         await self.read_holds(0, True)
-        if self.new_row and self.new_row[1]:  # a stop that isn't stored yet
+        if self.overrun:  # It isn't stored yet, and may stop the job.
             return True
         return self.holds[REST_S] and not self.is_asked() or self.paused_s and not self.schedule
 

@@ -3,7 +3,6 @@
 Each function takes the schedule.Schedule.
 """
 
-from raft.app.locks.hold_format import SERIES_S
 from raft.app.schedules.ledger import (
     AGAIN_PREFIX,
     FOREIGN,
@@ -73,8 +72,6 @@ async def finish_run(schedule: "Schedule", run: "Run") -> None:
     if "stopped" in (run.result, schedule.record.result):  # Any writer may have recorded that.
         job.node.events("run_ended", name=schedule.name, number=run.number, result="stopped")
     await report(schedule, schedule.record)
-    if run.result == "done" and job.holds[SERIES_S]:
-        await job.clear_hold(SERIES_S)
     if run.error or job.rotates and run.result != "skipped":
         schedule.is_leading = False
     if not run.error and run.has_locks():

@@ -11,7 +11,7 @@ The manual explains the fields that scripts may want. These are for the tools:
 - source: a hash of the app's name, a colon, and a hash of its code and of [app]. Unlike `deployed`,
   it is the same on boards that have options of their own.
 - locks: those of `jobs` for which the board has no job function, but only an output or a lock.
-- stops: the pins whose second overrun in a row stops their job.
+- stops: the pins whose second overrun stops their job.
 - started_by: "power", or the fault that has restarted the board; absent after an ordered restart.
 - calm_ms: since the holder of an unstable job last failed, if this board has seen that.
 - library: a script runs this node, so remedies name its output and its log's folder.

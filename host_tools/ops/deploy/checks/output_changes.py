@@ -84,8 +84,8 @@ def announcements(boards: Sequence[Board]) -> Iterator[str]:
         subject = "an output" if pin is None else f"pin {pin}"
         yield (
             f"from now on, if {subject}{f' (lock {lock})' if lock else ''} exceeds max_on_s twice "
-            "in a row, its job stays off until you unpause it. If off is the danger, as with frost "
-            "protection, add stop_on_overrun=False to its node.output()"
+            "within seven days, its job stays off until you unpause it. If off is the danger, as "
+            "with frost protection, add stop_on_overrun=False to its node.output()"
         )
 
 
