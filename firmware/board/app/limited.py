@@ -65,7 +65,9 @@ class Limits:
         taking = self._output.taking
         if taking and taking is not self._taking:
             self._taking, self._switched_at, self._is_resting = taking, ticks_ms(), True
-        if not 0 <= ticks_diff(ticks_ms(), self._switched_at) < self._output.rest_ms:
+        # The guard's timer may switch the output off here, and its new rest must not be ended.
+        rest_ms = self._output.rest_ms
+        if self._is_resting and not 0 <= ticks_diff(ticks_ms(), self._switched_at) < rest_ms:
             self._is_resting = False
         return self._is_resting
 
