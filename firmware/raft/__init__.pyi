@@ -220,6 +220,8 @@ class Node:
         proof_s: float = 3,
         stop_on_overrun: bool = True,
         stands_in: bool | None = None,
+        interlock: str | None = None,
+        interlock_s: float | None = None,
     ) -> _types.Output:
         """Return a pin that only the holder of `lock` can switch on.
 
@@ -231,6 +233,8 @@ class Node:
         stop_on_overrun: whether a second overrun of `max_on_s` within seven days stops the job.
         stands_in: with a `proof`, whether it may run after another load of its lock has failed. By
             default it may if the two have the same `proof`.
+        interlock: the name of a group of outputs of that lock which are never on together.
+        interlock_s: the least seconds between two outputs of that group, by default 1.
 
         Raises ValueError, and RuntimeError after `run` or where the library runs by itself.
         """

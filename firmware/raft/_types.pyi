@@ -142,14 +142,14 @@ class Output:
     @overload
     def __call__(self, level: object) -> None: ...
     def on(self) -> None:
-        """Switch it on, now or when `min_off_s` allows it.
+        """Switch it on, now or when `min_off_s` and `interlock` allow it.
 
         Raises RuntimeError without the lock, and LockLost if the lock has just been lost.
         """
     def off(self) -> None:
         """Switch it off."""
     async def rested(self) -> None:
-        """Wait, under its lock, until `min_off_s` allows it to be switched on."""
+        """Wait, under its lock, until `min_off_s` and `interlock` allow it to be switched on."""
 
 class Run:
     """One call of a scheduled function."""

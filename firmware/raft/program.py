@@ -249,14 +249,16 @@ class Node(Driver):
 
     def output(
         self, pin: int, lock: str, safe: int = 0, *, active_low=False, max_on_s=0, min_off_s=0,
-        proof=None, proof_s=3, stop_on_overrun=True, stands_in=None,
+        proof=None, proof_s=3, stop_on_overrun=True, stands_in=None, interlock=None,
+        interlock_s=None,
     ):  # fmt: skip
         """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
         _require_unstarted(self, "output")
         guard, key = self._guard or _standalone(), _checked(lock).encode()
         output = guard.make_output(
-            self, pin, key, safe, active_low, max_on_s, min_off_s, stop_on_overrun
-        )
+            self, pin, key, safe, active_low, max_on_s, min_off_s, stop_on_overrun, interlock,
+            interlock_s,
+        )  # fmt: skip
         if MAY_PASS_PROOF and proof is not None:
             self.proofs += output.job.guard.add_proof(self, output, proof, proof_s, stands_in)
         return output

@@ -111,7 +111,7 @@ class Quiet:
                 passed_ms = time.ticks_diff(time.ticks_ms(), output.limits._switched_at)
                 if output.is_active and output.max_on_ms:
                     yield (output.max_on_ms - output.limits._on_ms() - MARGIN_MS) / 1000
-                elif output.is_resting():
+                elif output.is_resting() and not _awaits_interlock(output):
                     yield (output.rest_ms - passed_ms - MARGIN_MS) / 1000
 
     def _boots(self) -> list[Boot]:
@@ -127,6 +127,11 @@ class Quiet:
 def _outputs_of(boot: Boot) -> list[Any]:
     jobs = getattr(boot.node, "known_jobs", None) or {}
     return [output for job in jobs.values() for output in job.outputs]
+
+
+def _awaits_interlock(output: Any) -> bool:
+    """Whether another output of its group is on, so that its rest has no end yet."""
+    return any(other.is_active for other in getattr(output.limits, "others", ()))
 
 
 def _has_timer(boot: Boot) -> bool:

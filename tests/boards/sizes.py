@@ -75,6 +75,9 @@ PARTS = {
     ),
     "output": Part("an output", "client exclusive", "app/(guard|outputs|limited)"),
     "proof": Part("an output's `proof`", "client exclusive" + " output" * MANY, "app/proof"),
+    "interlock": Part(
+        "an output's `interlock`", "client exclusive" + " output" * MANY, "app/interlock"
+    ),
     "clock": Part("the time of day", "client", "daytime/", False),
     "job_control": Part("`job_control`", "client schedule", "job_control/controller", False),
     "machine": Part("a state machine", "client", "data/(custom|guarded)", False),

@@ -78,8 +78,9 @@ class Description:
     def counts(self) -> Counter[str]:
         """How often the app uses each part of the API."""
         counts = Counter(call.method for call in self.calls)
-        proofs = [call.arguments.get("proof") for call in self.node_calls("output")]
-        counts["proof"] = sum(proof is not None for proof in proofs)
+        for option in "proof", "interlock":
+            values = [call.arguments.get(option) for call in self.node_calls("output")]
+            counts[option] = sum(value is not None for value in values)
         return +counts
 
     @property

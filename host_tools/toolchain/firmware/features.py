@@ -74,8 +74,11 @@ INSIDE = {
 }  # fmt: skip
 # With these an app has tasks that aren't the node's to start (board/supervision/watched.py).
 CREATING_TASKS = {"create_task", "gather", "serve", "start_server", "wait_for", "wait_for_ms"}
-LIMITING = {"max_on_s", "min_off_s"}
-RUN_OPTIONS = "min_off_s", "proof"  # of an output, for which runs need more code
+LIMITING = {"max_on_s", "min_off_s", "interlock"}
+RUN_OPTIONS = "min_off_s", "interlock", "proof"  # of an output, for which runs need more code
+INTERLOCKING = {"interlock", "interlock_s"}
+# These arguments of `output` keep their names, which take heap, only if the app may pass them.
+RARE_OPTIONS = {*INTERLOCKING, "proof_s", "stands_in", "stop_on_overrun"}
 LOCKING = {"lock", "exclusive", "schedule"}
 TIMING = {
     "at",
@@ -107,9 +110,9 @@ class Features:
 
     imports, attributes, keywords, reserved: see `linker.Outside`. as_attributes: the imported
     modules that the app reaches through their package, without an import of their own.
-    creates_tasks: it has tasks of its own. limits_outputs: by `max_on_s` or `min_off_s`.
+    creates_tasks: it has tasks of its own. limits_outputs: by any of LIMITING.
     timing: those of TIMING that it uses. has_clock: the time of day is loaded at the start.
-    rotates, has_proof: it names the arguments `rotate` and `proof`.
+    rotates, has_proof, has_interlock: it names the arguments `rotate`, `proof` and `interlock`.
     output_options: those of RUN_OPTIONS that its outputs may have.
     unpacks: it has outputs, and any call with `*` or `**`, which may be one of an alias.
     """
@@ -127,6 +130,7 @@ class Features:
     has_clock: bool = False
     rotates: bool = False
     has_proof: bool = False
+    has_interlock: bool = False
     output_options: tuple[str, ...] = ()
     unpacks: bool = False
 
@@ -176,6 +180,8 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
         attributes |= named & {*PARTS[name].attributes.split(), *PARTS[name].asking.split()}
         keywords.update(PARTS[name].keywords.split())
     keywords |= {name for method in attributes for name in node_parameters(method)}
+    if not (everything or usage.unpacks):
+        keywords -= RARE_OPTIONS - usage.texts - usage.opaque
     attributes |= named & set(EVENTS) if "events" in named else set()
     attributes |= set(MACHINE) if "machine" in named else set()
     attributes |= named & FOR_PAGE if PAGE in named else set()
@@ -205,6 +211,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
         has_clock,
         bool(LOCKING & named) and "rotate" in usage.texts | usage.opaque,
         "output" in parts and "proof" in usage.texts | usage.opaque,
+        "output" in parts and "interlock" in usage.texts | usage.opaque,
         tuple(
             name
             for name in RUN_OPTIONS

@@ -14,7 +14,13 @@ from host_tools.raftlib import loader
 from host_tools.toolchain import linker
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware.core_layout import CORE_LAYOUT
-from host_tools.toolchain.firmware.features import CLOCK, COUNTING_PARTS, PARTS, Features
+from host_tools.toolchain.firmware.features import (
+    CLOCK,
+    COUNTING_PARTS,
+    INTERLOCKING,
+    PARTS,
+    Features,
+)
 from host_tools.toolchain.firmware.module_names import file_of, flat
 from host_tools.toolchain.firmware.namesakes import NAMESAKES
 from host_tools.toolchain.linker.origins import Origin, definitions
@@ -31,6 +37,7 @@ PROGRAM = "raft.program"
 INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
 LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.app.locks.turns"
+INTERLOCK = "board.app.interlock"
 TIME_OF_DAY, DAILY, SNTP = (
     "raft.app.daytime.clock",
     "raft.app.schedules.daily",
@@ -181,6 +188,7 @@ def heads(features: Features | None, board: Target) -> dict[str, list[str]]:
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof
+        modules += [INTERLOCK] * features.has_interlock
         modules += ["raft.app.data.guarded"] * ("machine" in features.parts and not board.is_client)
         modules += [SHARING] * ("lock" in features.timing) + [PACER, RUN] * bool(features.timing)
         modules += [INTERVAL] * ("every_s" in features.timing)
@@ -213,8 +221,9 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     known |= {"MAY_KEEP_LOCKS": bool({"exclusive", "lock"} & set(used.parts))}
     known |= {"MAY_PROVE": "proof" in used.output_options}
     known |= {"MAY_PASS_PROOF": "proof" in used.output_options or used.unpacks}
-    known |= {"MAY_REST": "min_off_s" in used.output_options}
     known |= {"MAY_RESUME": "resume" in used.timing}
+    known |= {"MAY_REST": bool({"min_off_s", "interlock"} & set(used.output_options))}
+    known |= {"MAY_INTERLOCK": bool(INTERLOCKING & set(used.keywords))}
     known |= {"MAY_ADD_MACHINE": "machine" in used.attributes}
     known |= {"MAY_USE_ESPNOW": board.uses_espnow, "MAY_JOIN": not board.is_offline}
     known |= {"IS_CLIENT": board.is_client, "USES_TLS": board.uses_tls}

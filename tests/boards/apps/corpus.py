@@ -542,6 +542,29 @@ API = {
         1 running
         """,
     ),
+    "an interlock": (
+        """
+        up = node.output(26, lock="motor", interlock="motor", interlock_s=0.3)
+        down = node.output(27, lock="motor", interlock="motor", interlock_s=0.3)
+        @node.exclusive("motor")
+        async def move(number):
+            import asyncio
+            for output in up, down:
+                output.on()
+                print(up.value(), down.value())
+                await output.rested()
+                await asyncio.sleep(0.2)
+                print(up.value(), down.value())
+            print("done")
+        node.run()
+        """,
+        """
+        0 0
+        1 0
+        0 0
+        0 1
+        """,
+    ),
     "turns, proof, a shared lock and the control of jobs": (
         """
         import asyncio

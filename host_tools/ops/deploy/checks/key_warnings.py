@@ -18,7 +18,7 @@ PLACES = dict.fromkeys(CLUSTER_KEYS, "[cluster]") | {
     "cpu_mhz": "the board.toml of its kind",
     "ssid": "[wifi] in secrets.toml",
 }
-SAFEGUARDS = {"active_low", "max_on_s", "min_off_s"}  # arguments of node.output()
+SAFEGUARDS = {"active_low", "interlock", "max_on_s", "min_off_s"}  # arguments of node.output()
 
 
 def errors(

@@ -72,7 +72,8 @@ for _ in names("on_change"):
 for _ in names("output"):
     pin = (25, 26, 27, 32)[len(outputs)]
     proof = {"proof": lambda: True, "proof_s": 60} if len(outputs) < len(names("proof")) else {}
-    outputs.append(node.output(pin, lock="exclusive_0", max_on_s=600, **proof))
+    group = {"interlock": "group"} if len(outputs) < len(names("interlock")) else {}
+    outputs.append(node.output(pin, lock="exclusive_0", max_on_s=600, **dict(proof, **group)))
 for name in names("exclusive"):
     node.exclusive(name, rotate=True)(hold if name == "exclusive_0" else lambda number: idle())
 for name in names("schedule"):
