@@ -24,4 +24,10 @@ class Change(NamedTuple):
         return any(f"{effect} ".startswith(f"{words} ") for words in self.effects)
 
 
-INTENDED: tuple[Change, ...] = ()
+INTENDED: tuple[Change, ...] = (
+    Change(
+        "a limit that is reached only with the time before a takeover is no failure",
+        lambda scenario: scenario.has("max_on_s below two runs"),
+        ("less alarm_s failed",),
+    ),
+)
