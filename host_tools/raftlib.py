@@ -32,7 +32,7 @@ from raft.interpreter import draw, sync, sync_folder
 from raft.node.capacity import table as capacity
 from raft.node.server import admin, watchers
 from raft.refusals import StoreError
-from raft.state import counters, expiry, kv, listing, machines, padded, records, sessions
+from raft.state import counters, expiry, job_keys, kv, listing, machines, padded, records, sessions
 from raft.state.machines import EXPIRING, Machines
 from raft.storage import files as log_files
 from raft.storage import repair, sector
@@ -81,6 +81,7 @@ __all__ = [
     "interpreter",
     "interval",
     "job_problems",
+    "job_keys",
     "kv",
     "leads",
     "ledger",

@@ -2,7 +2,7 @@
 
 import pytest
 
-from host_tools.raftlib import history, hold_format, ledger
+from host_tools.raftlib import history, hold_format, job_keys, ledger
 from raft.node.server import vetoes
 from tests.product.generated import tanks
 from tests.product.generated.tanks import FILL_S, LASTING, MAX_ON_S, Tank, simulate
@@ -135,8 +135,8 @@ def test_the_run_that_stops_its_job_counts_as_cut(type):
 
 def test_the_leader_knows_the_size_of_each_record():
     assert {prefix + b"/": size for prefix, size in vetoes.SIZES.items()} == {
-        ledger.PREFIX: ledger.SIZE, ledger.MEMORY_PREFIX: ledger.MEMORY_SIZE,
-        ledger.PLACE_PREFIX: ledger.PLACE_SIZE, ledger.AGAIN_PREFIX: 16,  # of its format 1
-        hold_format.PREFIX: hold_format.SIZE, hold_format.ON_PREFIX: hold_format.ON_SIZE,
+        ledger.PREFIX: ledger.SIZE, job_keys.MEMORY_PREFIX: job_keys.MEMORY_SIZE,
+        job_keys.PLACE_PREFIX: job_keys.PLACE_SIZE, job_keys.AGAIN_PREFIX: 16,  # of its format 1
+        hold_format.PREFIX: hold_format.SIZE, job_keys.ON_PREFIX: job_keys.ON_SIZE,
         history.PREFIX: history.SIZE,
     }  # fmt: skip

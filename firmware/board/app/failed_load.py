@@ -15,6 +15,7 @@ from raft.app.schedules.detour import Load
 from raft.app.schedules.life import NO_PROOF, PROOF
 from raft.interpreter import draw, sleep_ms, ticks_diff, ticks_ms
 from raft.requests import ClusterError
+from raft.state.job_keys import REPAIR_PREFIX, REPAIR_SIZE
 from raft.state.kv import MAX_KEY
 from raft.state.padded import fields_in, padded
 
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from board.app.proof import Proof
     from raft.app.locks.job import Job
 
-REPAIR_SIZE, REPAIR_MS = 32, 2000
+REPAIR_MS = 2000
 POLL_MS = 20
 RELEASE_MS = 2000  # within which a board that gives way has given its lock back
 FIRST_BAR_MS, MAX_BAR_MS = 30000, 600000  # until an exclusive job's failed output is tried again
@@ -88,7 +89,7 @@ async def _await_repair(proof: "Proof") -> None:
 
 
 def _key(output: "Output") -> bytes:
-    return (b"_proof/%d/" % output.number + output.job.key)[:MAX_KEY]
+    return (REPAIR_PREFIX + b"%d/" % output.number + output.job.key)[:MAX_KEY]
 
 
 def _mask(outputs: list, is_active: bool = False) -> int:

@@ -11,9 +11,10 @@ that long under the present taking. An overrun is reported to the job that has s
 on, whose holds decide what follows (raft/app/locks/holds.py).
 """
 
-from raft.app.locks.hold_format import NOT_ON, ON_PREFIX, ON_SIZE
+from raft.app.locks.hold_format import NOT_ON
 from raft.interpreter import MAY_KEEP_LOCKS, sleep_ms, ticks_diff, ticks_ms
 from raft.requests import ClusterError
+from raft.state.job_keys import ON_PREFIX, ON_SIZE
 from raft.state.kv import MAX_KEY
 from raft.state.padded import fields_in, padded
 

@@ -15,6 +15,7 @@ import struct
 
 from raft.interpreter import SMALL_HEAP
 from raft.state.blobs import size_of
+from raft.state.job_keys import HOLD_PREFIX, JOB_PREFIXES
 from raft.state.records import ADD, BROKEN, DELETE, LOCK, NO_TABLE, TABLE, head_in, records_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -30,7 +31,6 @@ if TYPE_CHECKING:
 _MAX_DIGITS = 19  # of a number of 64 bits
 _LOCK_DIGITS = 9  # of numbers and times that stay small integers on a 32-bit MicroPython
 _LIMIT = 1 << 63
-_RECORDS = b"_job_hol_las_ste_aga_run_on/"  # how the keys of a job's records begin
 _NO = b"\0"
 _YES = b"\1"
 
@@ -68,8 +68,8 @@ def may_break_job(node: "NodeWithStore", command: memoryview, at: int, expires: 
     kv, head = node.own_kv, bytes(command[1 : 2 + command[1]])
     if head in kv.locks or head[1:] in (getattr(node, "known_jobs", None) or ()):
         return True
-    if head[1:5] not in _RECORDS or head[1:2] != b"_":
-        return bool(kv.record(bytes((len(head) + 5,)) + b"_hold/" + head[1:]))
+    if head[1:5] not in JOB_PREFIXES or head[1:2] != b"_":
+        return bool(kv.record(bytes((len(head) + 5,)) + HOLD_PREFIX + head[1:]))
     # The boards' own writes keep a record's size, and begin with "[" or the history's format.
     is_resized = len(head) + len(command) - at != size_of(kv.record(head) or b"")
     return expires or is_resized or bytes(command[at : at + 1]) not in b"[\1"

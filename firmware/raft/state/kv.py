@@ -35,6 +35,7 @@ from hashlib import sha256
 
 from raft.interpreter import IS_CLIENT, IS_CPYTHON, SMALL_HEAP
 from raft.state.blobs import BLOB_BYTES, SHORT_VALUE, Blobs, of_extent, size_of
+from raft.state.job_keys import JOB_PREFIXES
 from raft.state.records import (
     ADD,
     BATCH,
@@ -77,7 +78,6 @@ SETTINGS_BYTES = 512  # the start of that, which keys under `settings/` may take
 JOB_BYTES = 2048  # the start of that, which the keys of jobs may take
 LOCKS_BYTES = 256  # its end, in which no free lock is taken
 
-_JOB_KEYS = b"/_again/_clock/_hold/_jobs/_last/_on/_proof/_runs/_step/"  # by their first parts
 _NOTHING = b""
 _NO = b"\0"
 _YES = b"\1"
@@ -147,7 +147,7 @@ class KeyValue:
             return kind == ADD or b" " in old[end - 1 :] or not is_at_limit
         # A job's lock may have any name, but its owner starts with a board's id (locking.py).
         is_of_board = kind == LOCK and bytes(payload[end + 1 :]).split(b"-")[0].isdigit()
-        if is_of_board or b"/" + head[1:].split(b"/")[0] + b"/" in _JOB_KEYS:
+        if is_of_board or b"/" + head[1:].split(b"/")[0] + b"/" in JOB_PREFIXES + b"_clock/":
             free += JOB_BYTES
         elif head.startswith(b"settings/", 1):
             free += SETTINGS_BYTES

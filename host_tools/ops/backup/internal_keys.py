@@ -13,6 +13,7 @@ from host_tools.raftlib import (
     clock,
     history,
     hold_format,
+    job_keys,
     kv,
     ledger,
     padded,
@@ -20,12 +21,12 @@ from host_tools.raftlib import (
     setting_rules,
 )
 
-JOB_PREFIXES = (
-    ledger.PREFIX, ledger.MEMORY_PREFIX, ledger.PLACE_PREFIX, history.PREFIX, hold_format.PREFIX,
-    ledger.AGAIN_PREFIX,
-)  # fmt: skip
-TAKEOVER_1_SIZE = 16
-REPAIR_PREFIX, REPAIR_SIZE = b"_proof/", 32  # firmware/board/app/failed_load.py
+# Those that the job's name follows directly
+JOB_PREFIXES = tuple(
+    prefix
+    for prefix, _ in job_keys.JOB_KEYS
+    if prefix not in (job_keys.ON_PREFIX, job_keys.REPAIR_PREFIX)
+)
 
 
 def is_internal(key: bytes, value: bytes) -> bool:
@@ -39,19 +40,19 @@ def is_internal(key: bytes, value: bytes) -> bool:
         return True
     if key.startswith(history.PREFIX):
         return history.is_history(value)
-    if key.startswith(ledger.PLACE_PREFIX):
-        return len(value) == ledger.PLACE_SIZE and bool(padded.fields_in(value, ledger.NO_PLACE))
-    if key.startswith(ledger.AGAIN_PREFIX):
-        blank = {TAKEOVER_1_SIZE: (1, 0), ledger.TALLY_SIZE: ledger.NO_TALLY}.get(len(value))
-        return bool(blank and padded.fields_in(value, blank))
-    if key.startswith(REPAIR_PREFIX):
-        return len(value) == REPAIR_SIZE and bool(padded.fields_in(value, (1, 0, 0)))
-    if key.startswith(ledger.MEMORY_PREFIX):
-        return timings.is_memory(key, value)
-    if key.startswith(hold_format.ON_PREFIX):
-        return len(value) == hold_format.ON_SIZE and bool(
-            padded.fields_in(value, hold_format.NOT_ON)
+    if key.startswith(job_keys.PLACE_PREFIX):
+        return len(value) == job_keys.PLACE_SIZE and bool(padded.fields_in(value, ledger.NO_PLACE))
+    if key.startswith(job_keys.AGAIN_PREFIX):
+        blank = {job_keys.TAKEOVER_1_SIZE: (1, 0), job_keys.TALLY_SIZE: ledger.NO_TALLY}.get(
+            len(value)
         )
+        return bool(blank and padded.fields_in(value, blank))
+    if key.startswith(job_keys.REPAIR_PREFIX):
+        return len(value) == job_keys.REPAIR_SIZE and bool(padded.fields_in(value, (1, 0, 0)))
+    if key.startswith(job_keys.MEMORY_PREFIX):
+        return timings.is_memory(key, value)
+    if key.startswith(job_keys.ON_PREFIX):
+        return len(value) == job_keys.ON_SIZE and bool(padded.fields_in(value, hold_format.NOT_ON))
     if key.startswith(hold_format.PREFIX):
         return len(value) == hold_format.SIZE and bool(schedules.holds(value))
     return key.startswith(schedules.PREFIX) and schedules.record(value) is not None
@@ -74,7 +75,7 @@ def _total_bytes(asks: Exchange, boards: Mapping[int, Status]) -> Steps[int]:
         listed = yield from operations.keys(asks, b"")
         jobs |= _names_under(JOB_PREFIXES, listed)
         sensors |= _names_under((reading_keys.PREFIX, reading_keys.SENSORS), listed)
-        of_outputs = [key for key in listed if key.startswith(hold_format.ON_PREFIX)]
+        of_outputs = [key for key in listed if key.startswith(job_keys.ON_PREFIX)]
         keys |= {key for key in of_outputs if key.rpartition(b"/")[2] in jobs}
     pages = yield from operations.items(asks, setting_rules.PAGES)
     declared = settings.current(asks, settings.declared_in(pages), boards)
@@ -92,7 +93,7 @@ def _keys_of_time_on(status: Status) -> list[bytes]:
     """Where the board's outputs may share their time on (firmware/board/app/limited.py)."""
     locks = [lock.encode() for _, lock, _ in status.outputs]
     return [
-        (b"%s%d/%s" % (hold_format.ON_PREFIX, number, lock))[: kv.MAX_KEY]
+        (b"%s%d/%s" % (job_keys.ON_PREFIX, number, lock))[: kv.MAX_KEY]
         for lock in set(locks)
         for number in range(locks.count(lock))
     ]

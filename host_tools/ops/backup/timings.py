@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from host_tools.client import Client
 from host_tools.client.reports import schedules
 from host_tools.ops.backup import pauses
-from host_tools.raftlib import hold_format, ledger, padded
+from host_tools.raftlib import hold_format, job_keys, ledger, padded
 
 ANY_EPOCH = 0
 MARGIN_S = 120  # A record counts an interval down once a minute, so its end may be that late.
@@ -20,7 +20,7 @@ SKEW_S = 10  # between this computer's time of day and that of the boards
 
 
 def is_memory(key: bytes, value: bytes) -> bool:
-    is_sized = key.startswith(ledger.MEMORY_PREFIX) and len(value) == ledger.MEMORY_SIZE
+    is_sized = key.startswith(job_keys.MEMORY_PREFIX) and len(value) == job_keys.MEMORY_SIZE
     return is_sized and bool(padded.fields_in(value, ledger.NO_MEMORY))
 
 
@@ -46,7 +46,7 @@ def planned(client: Client, values: Mapping[bytes, bytes]) -> dict[bytes, bytes]
             if not live or live.epoch > ledger.FOREIGN or _results(live) >= _results(record):
                 continue
         name = key.removeprefix(ledger.PREFIX)
-        memory_key = ledger.MEMORY_PREFIX + name
+        memory_key = job_keys.MEMORY_PREFIX + name
         if is_memory(memory_key, memory := values.get(memory_key, b"")):
             found[memory_key] = memory
         record = _restored(_without_orders(record), utc)

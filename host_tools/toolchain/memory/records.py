@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from host_tools.raftlib import clock, history, hold_format, kv, ledger
+from host_tools.raftlib import clock, history, job_keys, kv, ledger
 from host_tools.toolchain.analysis.description import COMPUTED, Call, Description
 from host_tools.toolchain.memory import costs
 
@@ -23,7 +23,7 @@ NUMBER_BYTES, TIME_BYTES, TEXT_BYTES = 11, 10, 60  # of a setting's longest valu
 READING_BYTES = 2 * kv.KEY_RAM_BYTES + 72  # its value and the state of its sensors
 LOCK_BYTES = 32  # of its value
 KEYS_PER_JOB = {"exclusive": 3, "schedule": 7}
-SCHEDULE_FLASH_BYTES: int = history.SIZE + ledger.SIZE + ledger.PLACE_SIZE
+SCHEDULE_FLASH_BYTES: int = history.SIZE + ledger.SIZE + job_keys.PLACE_SIZE
 
 
 class Size(NamedTuple):
@@ -70,11 +70,11 @@ def _shared_keys(board: Description, index: int) -> Iterator[tuple[Hashable, Siz
             if call.arguments.get("lock"):
                 yield ("lock", lock), Size(_job("exclusive", lock), 0)
             if call.arguments.get("at") is not None:
-                yield ("last run", name), Size(KEY_BYTES + ledger.MEMORY_SIZE, 0)
+                yield ("last run", name), Size(KEY_BYTES + job_keys.MEMORY_SIZE, 0)
                 yield "time of day", Size(KEY_BYTES + clock.SIZE, 0)
         elif call.method == "output" and call.arguments.get("max_on_s") is not None:
             outputs[lock] += 1
-            yield ("time on", lock, outputs[lock]), Size(KEY_BYTES + hold_format.ON_SIZE, 0)
+            yield ("time on", lock, outputs[lock]), Size(KEY_BYTES + job_keys.ON_SIZE, 0)
 
 
 def _bytes(name: object) -> int:

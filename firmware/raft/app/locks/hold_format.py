@@ -4,11 +4,11 @@ Times are the seconds that are left. Any board counts them down (holds.py), so t
 clock. overruns.py says how they hold the overruns of `max_on_s`.
 """
 
+from raft.state.job_keys import HOLD_PREFIX, HOLD_SIZE
 from raft.state.kv import MAX_KEY
 from raft.state.padded import padded
 
-PREFIX = b"_hold/"
-SIZE = 60
+PREFIX, SIZE = HOLD_PREFIX, HOLD_SIZE
 
 OWNER_SERIAL = 1  # changes with each pause of the owner, so that a renewed one starts again
 OWNER_S = 2  # the owner's pause
@@ -23,7 +23,7 @@ UNSTABLE_S = 10  # for which changes of holders still count; this holds nothing 
 
 NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0
 # For how long an output has been on across changes of its holder (board/app/limited.py)
-ON_PREFIX, ON_SIZE, NOT_ON = b"_on/", 14, (1, 0, 0)
+NOT_ON = 1, 0, 0
 FOR_EVER_S = 100_000_000  # of a pause without an end
 STOPPED_S = FOR_EVER_S + 1
 

@@ -13,15 +13,16 @@ Only the holder of the lock writes it, from the schedule's record. So the next h
 write that a failure has prevented, and nothing that decides about a run depends on it.
 """
 
+from raft.state.job_keys import HISTORY_PREFIX, HISTORY_SIZE
+
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from raft._hints import Buffer
 
-PREFIX = b"_runs/"
+PREFIX, SIZE = HISTORY_PREFIX, HISTORY_SIZE
 COUNT = 10
 HEAD, HEAD_BYTES = "<BI", 5
 ENTRY, ENTRY_BYTES = "<IBHIII45s", 64
-SIZE = HEAD_BYTES + COUNT * ENTRY_BYTES
 RESULTS = "", "missed", "running", "done", "cut", "failed", "skipped", "stopped"
 
 

@@ -11,12 +11,10 @@
   is the list [1, run number] of the latest run that was taken over.
 """
 
+from raft.state.job_keys import RECORD_PREFIX, RECORD_SIZE
 from raft.state.padded import fields_in, padded
 
-PREFIX, SIZE = b"_jobs/", 96
-MEMORY_PREFIX, MEMORY_SIZE = b"_last/", 60
-PLACE_PREFIX, PLACE_SIZE = b"_step/", 64
-AGAIN_PREFIX, TALLY_SIZE = b"_again/", 56
+PREFIX, SIZE = RECORD_PREFIX, RECORD_SIZE
 
 BLANK = 1, 0, 0, "new", 0, 0, 0, 0, 0, 0, 0, 0, "", 0
 NO_PLACE = 1, 0, 0, 0, 0, 0

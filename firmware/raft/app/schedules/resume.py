@@ -11,9 +11,9 @@ The next board goes on from there (replay.py). A step is recorded within a secon
 its board fails before that, the next one skips the booked time from the following steps.
 """
 
-from raft.app.schedules.ledger import AGAIN_PREFIX, PLACE_PREFIX, PLACE_SIZE, TALLY_SIZE
 from raft.app.schedules.life import SECOND
 from raft.loader import keep
+from raft.state.job_keys import AGAIN_PREFIX, PLACE_PREFIX, PLACE_SIZE, TALLY_SIZE
 from raft.state.padded import padded
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

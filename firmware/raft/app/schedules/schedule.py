@@ -8,11 +8,12 @@ the lock, and calls the function of each run that `step` has recorded.
 from raft.app.locks.hold_format import STOP
 from raft.app.locks.job import POLL_MS, hold
 from raft.app.schedules.decision import START, WAIT, decide, is_own
-from raft.app.schedules.ledger import MEMORY_PREFIX, MEMORY_SIZE, NO_MEMORY, PREFIX, Record
+from raft.app.schedules.ledger import NO_MEMORY, PREFIX, Record
 from raft.app.schedules.view import View
 from raft.interpreter import IS_CLIENT, MAY_READ_SENSORS, MAY_RESUME, MAY_USE_CLOCK
 from raft.requests import ClusterError
 from raft.state.counters import holder_in
+from raft.state.job_keys import MEMORY_PREFIX, MEMORY_SIZE
 from raft.state.padded import fields_in, padded
 from raft.wakeup import sleep_in, wake_all
 

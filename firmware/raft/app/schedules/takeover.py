@@ -3,18 +3,12 @@
 This is apart from replay.py, which stays in the heap for as long as the resumed run lasts.
 """
 
-from raft.app.schedules.ledger import (
-    AGAIN_PREFIX,
-    ALL_DONE_S,
-    NO_PLACE,
-    NO_TALLY,
-    OVERLAP,
-    PLACE_PREFIX,
-)
+from raft.app.schedules.ledger import ALL_DONE_S, NO_PLACE, NO_TALLY, OVERLAP
 from raft.app.schedules.life import end, fall_short
 from raft.app.schedules.resume import store_tally
 from raft.interpreter import MAY_PROVE
 from raft.loader import keep
+from raft.state.job_keys import AGAIN_PREFIX, PLACE_PREFIX
 from raft.state.padded import fields_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

@@ -3,20 +3,13 @@
 Each function takes the schedule.Schedule.
 """
 
-from raft.app.schedules.ledger import (
-    AGAIN_PREFIX,
-    FOREIGN,
-    NO_PLACE,
-    NO_TALLY,
-    PLACE_PREFIX,
-    PLACE_SIZE,
-    TALLY_SIZE,
-)
+from raft.app.schedules.ledger import FOREIGN, NO_PLACE, NO_TALLY
 from raft.app.schedules.life import END
 from raft.app.schedules.run import Run
 from raft.interpreter import MAY_RESUME
 from raft.loader import keep
 from raft.requests import ClusterError
+from raft.state.job_keys import AGAIN_PREFIX, PLACE_PREFIX, PLACE_SIZE, TALLY_SIZE
 from raft.state.padded import padded
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

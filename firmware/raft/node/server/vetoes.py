@@ -5,6 +5,7 @@ import json
 from raft.limits import LAST_INDEX
 from raft.refusals import Refused
 from raft.state.counters import parse_lock
+from raft.state.job_keys import HISTORY_PREFIX, HOLD_PREFIX, JOB_KEYS
 from raft.state.kv import ADD, CAS, MAX_KEY, is_expected, value_at
 from raft.state.machines import EXPIRING
 
@@ -13,11 +14,6 @@ if TYPE_CHECKING:
     from raft.node.server import ServingNode
 
 MAX_NUMBER = 999_000_000  # A fencing number has nine digits, and must be able to go on.
-# The smallest size of each record of a job. An import would keep their modules in the heap.
-SIZES = {
-    b"_jobs": 96, b"_hold": 60, b"_last": 60, b"_step": 64, b"_again": 16,
-    b"_on": 14, b"_runs": 645,
-}  # fmt: skip
 
 
 def check(node, payload, at: int) -> None:
@@ -36,17 +32,17 @@ def check(node, payload, at: int) -> None:
                 "that key is a lock, which a write would break: use another key, or control its "
                 "job with `raftctl jobs`; if no app has it any more, delete it and _hold/NAME"
             )
-    elif len(parts) > 1 and parts[0] in SIZES and _is_lock(node, parts[-1]):
-        if expires or command[0] == ADD or not _is_record(parts[0], bytes(command[at:])):
+    elif len(parts) > 1 and parts[0] + b"/" in dict(JOB_KEYS) and _is_lock(node, parts[-1]):
+        if expires or command[0] == ADD or not _is_record(parts[0] + b"/", bytes(command[at:])):
             raise Refused("the boards keep a job's record at that key: use another key")
 
 
 def _is_lock(node: "ServingNode", key: bytes) -> bool:
     """A job's lock is one before its first use too, and after its key was deleted."""
-    kv, holds = node.own_kv, (b"_hold/" + key)[:MAX_KEY]
+    kv, holds = node.own_kv, (HOLD_PREFIX + key)[:MAX_KEY]
     if bytes((len(key),)) + key in kv.locks or key in (getattr(node, "known_jobs", None) or ()):
         return True
-    return _is_record(b"_hold", kv.get(bytes((len(holds),)) + holds) or b"")
+    return _is_record(HOLD_PREFIX, kv.get(bytes((len(holds),)) + holds) or b"")
 
 
 def _keeps_lock(command: memoryview, at: int, old: "bytes | None") -> bool:
@@ -62,7 +58,7 @@ def _keeps_lock(command: memoryview, at: int, old: "bytes | None") -> bool:
 def _is_record(prefix: bytes, value: bytes) -> bool:
     """Each begins with the number of its format. All but the history are padded lists."""
     try:
-        number = value[0] if prefix == b"_runs" else json.loads(value)[0]
-        return len(value) >= SIZES[prefix] and 0 < number < 9
+        number = value[0] if prefix == HISTORY_PREFIX else json.loads(value)[0]
+        return len(value) >= dict(JOB_KEYS)[prefix] and 0 < number < 9
     except (LookupError, RuntimeError, TypeError, ValueError):
         return False
