@@ -9,6 +9,7 @@ of each step. The judge sees only the pins in true time, and the result.
 
 import sys
 from collections import Counter
+from contextlib import suppress
 from itertools import product, takewhile
 from types import SimpleNamespace
 
@@ -224,25 +225,34 @@ def sequences(length):
             yield from ((*start, end) for end in ENDS if count < length)
 
 
+def judge_takeovers(sequence):
+    """Returns the result after a takeover at each point."""
+    whole, results = Board().play(sequence), []
+    for lasts_s in points(whole.steps):
+        first = Board(lasts_s=lasts_s)
+        with suppress(PowerCut):
+            first.play(sequence)
+        try:
+            second = Board(first.stored).play(sequence)
+            judge_takeover(whole, first, second)
+        except AssertionError as e:
+            raise AssertionError(f"{e}, after a takeover at {lasts_s} s") from e
+        results.append(second.life.result)
+    return results
+
+
 def sweep(length):
     """Returns how often each result was seen, alone and after a takeover."""
     seen = Counter()
     for sequence in sequences(length):
-        lasts_s = None
         try:
-            whole = Board().play(sequence)
-            judge_alone(sequence, whole)
-            seen[whole.life.result] += 1
-            for lasts_s in points(whole.steps) if set(sequence) <= set(CALM) else ():
-                first = Board(lasts_s=lasts_s)
-                try:
-                    first.play(sequence)
-                except PowerCut:
-                    second = Board(first.stored).play(sequence)
-                    judge_takeover(whole, first, second)
-                    seen[f"{second.life.result} after a takeover"] += 1
+            board = Board().play(sequence)
+            judge_alone(sequence, board)
+            seen[board.life.result] += 1
+            if set(sequence) <= set(CALM):
+                seen.update(f"{result} after a takeover" for result in judge_takeovers(sequence))
         except AssertionError as e:
-            raise AssertionError(f"{e}: {', '.join(sequence)}; takeover at {lasts_s} s") from e
+            raise AssertionError(f"{e}: {', '.join(sequence)}") from e
     return seen
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from raft.app.schedules import detour, leads, life, losses
-from tests.firmware.schedules.sweep import sweep
+from tests.firmware.schedules.sweep import judge_takeovers, sweep
 
 RESULTS = {"done", "cut", "failed", "skipped", "stopped"}
 AFTER_TAKEOVERS = {"done after a takeover", "cut after a takeover"}
@@ -18,6 +18,11 @@ def test_the_rules_hold(length):
 @pytest.mark.slow
 def test_the_rules_hold_for_six_events():
     assert sweep(6).keys() == RESULTS | AFTER_TAKEOVERS
+
+
+@pytest.mark.parametrize("sequence", ["a marked a long b short", "a long a b a marked"])
+def test_no_output_is_on_while_its_lead_time_is_repeated(sequence):
+    assert "done" in judge_takeovers(sequence.split())
 
 
 @pytest.mark.slow

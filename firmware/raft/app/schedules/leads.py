@@ -78,6 +78,10 @@ class Leads:
                 return lead
         return None
 
+    def awaits_followers(self) -> bool:
+        """Whether the outputs that go on next will need a primer first."""
+        return any([lead.primers and not lead.followers for lead in self._leads])
+
     def primings(self) -> list:
         """The lead times with primers that the present step is owed."""
         return [one for one in self._leads if one.primers and one.followers and one.owed_ms > 0]

@@ -163,7 +163,7 @@ def advance(life: Life, event: tuple, wanted: int, active: int, resting: int, sh
     elif MAY_PROVE and DOUBT <= cause <= NO_PROOF:
         _note_proof(life, event, wanted, shared)
     elif MAY_RESUME:
-        _keep_progress(life, event, wanted, active)
+        _keep_progress(life, event, wanted)
 
 
 def fall_short(life: Life, reason: str) -> None:
@@ -184,9 +184,9 @@ def end(life: Life, reason: str, result: str = "cut") -> None:
 
 
 def allow(life: Life, mask: int) -> None:
-    """Let those outputs go on, except what a lead time holds back."""
+    """Have those outputs on, except what a lead time holds back."""
     if life.phase == RUNNING:
-        life.pins |= life.replay.allowed(mask) if MAY_RESUME and life.replay else mask
+        life.pins = life.replay.allowed(mask) if MAY_RESUME and life.replay else mask
 
 
 def is_polled(life: Life) -> bool:
@@ -276,7 +276,7 @@ def _note_proof(life: Life, event: tuple, wanted: int, shared: int) -> None:
         life.lacking = 0
 
 
-def _keep_progress(life: Life, event: tuple, wanted: int, active: int) -> None:
+def _keep_progress(life: Life, event: tuple, wanted: int) -> None:
     """The events that matter only to a run that can be resumed."""
     if not life.ahead_s:
         return
@@ -287,7 +287,7 @@ def _keep_progress(life: Life, event: tuple, wanted: int, active: int) -> None:
         if wanted_s - life.wanted_s >= life.ahead_s // BOOKINGS:
             life.wanted_s = wanted_s
         if life.replay:
-            life.replay.check_waiting(wanted, active)
+            life.replay.check_waiting(wanted)
     elif event[0] == LEFT:
         life.result, life.counted_ms = "running", life.slept_ms
         if life.wanted_s < ALL_DONE_S:

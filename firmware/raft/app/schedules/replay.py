@@ -143,11 +143,13 @@ class Replay:
                 life.lacking = 0
 
     def defers(self, bit: int, wanted: int) -> bool:
-        """The function switches that output on. After a lack of proof, its next step decides."""
+        """The function switches that output on. Returns whether its next step has to decide."""
         life, self._has_begun = self._life, False
-        if life.phase == REPLAYING and life.step >= self._step:
+        is_held = bit & ~self.allowed(wanted) or self._leads and self._leads.awaits_followers()
+        is_deferred = life.phase == REPLAYING or bool(life.lacking or is_held)
+        if is_deferred and life.step >= self._step:
             self._deferred |= bit & ~self._mask
-        return life.phase == REPLAYING or bool(life.lacking or bit & ~self.allowed(wanted))
+        return is_deferred
 
     def allowed(self, mask: int) -> int:
         """Those of the outputs that no lead time holds back."""
@@ -182,14 +184,12 @@ class Replay:
             life.phase = REPLAYING  # The booking reaches past this step, which was repeated.
         return passed_ms
 
-    def check_waiting(self, wanted: int, active: int) -> None:
+    def check_waiting(self, wanted: int) -> None:
         """Call each second. The function may wait for what only its outputs can bring about."""
         life = self._life
-        is_replaying = life.phase == REPLAYING
-        is_kept_off = wanted & ~self.allowed(wanted) or life.lacking and wanted & ~active
-        if not life.sleepers and (is_kept_off or is_replaying and wanted):
+        if not life.sleepers and wanted & ~life.pins:
             self._stuck_s += 1
-            if self._stuck_s > (life.ahead_s if is_replaying else 1):
+            if self._stuck_s > (life.ahead_s if life.phase == REPLAYING else 1):
                 end(life, OUTSIDE)
 
     def finish(self) -> None:

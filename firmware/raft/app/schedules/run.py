@@ -189,7 +189,7 @@ class Run:
             if job in output.owners:
                 if bit & life.pins & ~pins:
                     output.switch_on()
-                elif (MAY_REST or MAY_PROVE) and bit & pins & ~life.pins and not output.owners[1:]:
+                elif bit & pins & ~life.pins and not output.owners[1:]:
                     output.suspend()
         if (MAY_REST or MAY_PROVE) and is_polled(life) and not self._is_polling:
             self._is_polling = True
