@@ -60,7 +60,7 @@ ON_DEMAND = (
     "raft.app.job_control.commands raft.app.job_control.control raft.app.job_control.controller "
     "raft.app.locks.backoff raft.app.locks.holds raft.app.locks.overruns "
     "raft.app.schedules.declare raft.app.schedules.detour raft.app.schedules.due "
-    "raft.app.schedules.history "
+    "raft.app.schedules.history raft.app.schedules.holder "
     "raft.app.schedules.leads raft.app.schedules.losses raft.app.schedules.recorder "
     "raft.app.schedules.replay raft.app.schedules.slack "
     "raft.app.schedules.takeover raft.app.schedules.transitions "

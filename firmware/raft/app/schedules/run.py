@@ -13,7 +13,6 @@ from raft.app.schedules.life import (
     BEGIN,
     END,
     ENDED,
-    LEFT,
     LONG_MS,
     NO_PROOF,
     OFF,
@@ -259,10 +258,10 @@ class Run:
                 self.error = GiveWay(life.reason)
         if not self.has_locks():  # The guard may have switched an output off early.
             raise self.error or LockLost(self.taking.loss)
-        # If a run comes back to a board that has given way, the others have had their try.
         if MAY_RESUME and life.ahead_s and isinstance(self.error, GiveWay) and not life.detour:
-            if job.leave_run(self.number):
-                self.report(LEFT, self.seconds())
+            from raft.app.schedules.holder import leave_run
+
+            leave_run(self)
         self.result = life.result
 
     def check_length(self, longest_s: int) -> None:

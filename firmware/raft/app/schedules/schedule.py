@@ -8,13 +8,12 @@ the lock, and calls the function of each run that `step` has recorded.
 from raft.app.locks.hold_format import STOP
 from raft.app.locks.job import POLL_MS, hold
 from raft.app.schedules.decision import START, WAIT, decide, is_own
-from raft.app.schedules.ledger import NO_MEMORY, PREFIX, Record
+from raft.app.schedules.ledger import PREFIX, Record
 from raft.app.schedules.view import View
 from raft.interpreter import IS_CLIENT, MAY_READ_SENSORS, MAY_RESUME, MAY_USE_CLOCK
 from raft.requests import ClusterError
-from raft.state.counters import holder_in
 from raft.state.job_keys import MEMORY_PREFIX, MEMORY_SIZE
-from raft.state.padded import fields_in, padded
+from raft.state.padded import padded
 from raft.wakeup import sleep_in, wake_all
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -217,15 +216,14 @@ class Schedule:
         elif view.is_new_holder or not view.epoch:
             view.epoch = int.from_bytes(await job.node.ask_epoch(), "little")
         if not record.is_stored:
-            from raft.app.schedules.transitions import note_past
+            from raft.app.schedules.holder import note_past
 
-            await note_past(self, record)
+            await note_past(job, record)
         if MAY_USE_CLOCK and self.timing.IS_DAILY:
             if view.is_new_holder:  # Only the holder writes the memory.
-                stored = await job.stored(MEMORY_PREFIX + job.key, False)
-                self._memory = fields_in(stored, NO_MEMORY) or list(NO_MEMORY)
-                expiry = holder_in(await job.stored(job.key, False))[2]
-                self._stamp_offset_s = expiry - self.ttl_s - job.node.events.uptime() // 1000
+                from raft.app.schedules.holder import read_memory
+
+                self._memory, self._stamp_offset_s = await read_memory(job)
             record.memory = self._memory[:]
             view.stamp = self._stamp_offset_s + job.clock_ms() // 1000
         view.paused_s = job.paused_s

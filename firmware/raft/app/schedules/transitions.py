@@ -3,14 +3,11 @@
 Each function takes the schedule.Schedule.
 """
 
-from raft.app.schedules.ledger import FOREIGN, NO_PLACE, NO_TALLY
 from raft.app.schedules.life import END
 from raft.app.schedules.run import Run
 from raft.interpreter import MAY_RESUME
 from raft.loader import keep
 from raft.requests import ClusterError
-from raft.state.job_keys import AGAIN_PREFIX, PLACE_PREFIX, PLACE_SIZE, TALLY_SIZE
-from raft.state.padded import padded
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -20,20 +17,7 @@ if TYPE_CHECKING:
     from raft.app.schedules.ledger import Record
     from raft.app.schedules.schedule import Schedule
 
-RUN_KEYS = (AGAIN_PREFIX, NO_TALLY, TALLY_SIZE), (PLACE_PREFIX, NO_PLACE, PLACE_SIZE)
 START_S = 7  # beside `late_s`, within which the record of a start is in time
-RESTORED = (
-    1_000_000  # An import raises fencing numbers by that much (host_tools/ops/backup/fencing.py).
-)
-
-
-async def note_past(schedule: "Schedule", record: "Record") -> None:
-    """A schedule without a record isn't new if it has a history, or if its lock was imported."""
-    from raft.app.schedules.history import PREFIX
-
-    job = schedule.job
-    if job.taking.number > RESTORED or await job.taking.look(PREFIX + job.key):
-        record.epoch = FOREIGN
 
 
 async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record") -> bool:
@@ -94,9 +78,9 @@ async def report(schedule: "Schedule", record: "Record") -> None:
         if command:
             await schedule.job.node.lock_session().command(command)
         if record.result == "new" and schedule.timing.ahead_s:
-            # The room for jobs beyond a full store's capacity is too small for many schedules.
-            for prefix, blank, size in RUN_KEYS:
-                await schedule.job.swap(prefix + schedule.job.key, None, padded(blank, size))
+            from raft.app.schedules.holder import reserve_keys
+
+            await reserve_keys(schedule.job)
     except (ClusterError, MemoryError) as e:
         # In a full store the runs go on without a history. During an outage none can start.
         if isinstance(e, ClusterError) and e.is_outage:
