@@ -251,7 +251,8 @@ def test_overruns_that_may_not_stop_the_job_rest_it_each_time(tmp_path, program)
         until(pump, lambda: len(periods(pump)) == 3, 120)
 
         first, second, third = periods(pump)
-        assert second.start - first.end >= 20_000 and third.start - second.end >= 30_000
+        rests_ms = second.start - first.end, third.start - second.end
+        assert all(20_000 <= ms <= 25_000 for ms in rests_ms)
         assert lengths_s(pump)[:2] == pytest.approx([5, 5], abs=0.2)
 
 
