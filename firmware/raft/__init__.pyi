@@ -121,7 +121,7 @@ class Node:
 
         max_age_s: the seconds after which a value is too old, from 20 to 86,400.
         measure: reads this board's sensor, and may be async. An exception means no sample.
-        tolerance: by how much two sensors may differ; by default a tenth of the range, if any.
+        tolerance: by how much two sensors may differ; by default 3 plus a third of the larger.
         """
     def counter(self, name: str) -> _types.Counter:
         """Return the shared counter of that name. Raises ValueError if it is empty or has "/"."""

@@ -109,11 +109,12 @@ def test_a_key_of_the_user_with_the_same_name_is_left_alone(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("bounds", ["", "min=-2000,", "max=100000,"])
+@pytest.mark.parametrize("bounds", ["", "min=-2000, max=100000,"])
 @pytest.mark.parametrize(
     ("samples", "values", "faulty"),
     [
         ((12, 1, 1.5), (1, 1.5), [0]),
+        ((8, -1, -1), (-1,), [0]),
         ((12, 1), (12,), [1]),
         ((1013.2, 980.1, 981), (980.1, 981), []),
         ((21, 15, 15.5), (15, 15.5), []),
@@ -125,7 +126,7 @@ def test_a_key_of_the_user_with_the_same_name_is_left_alone(tmp_path):
         ((0, 2), (0,), []),
     ],
 )
-def test_sensors_without_a_range_are_compared_on_any_scale(
+def test_sensors_are_compared_on_any_scale_whatever_their_range(
     tmp_path, bounds, samples, values, faulty
 ):
     program = PROGRAM.replace("tolerance=5,", bounds)

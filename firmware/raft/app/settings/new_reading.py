@@ -15,7 +15,7 @@ def declare_reading(
     node: "DeclaringNode", measure: "Callable | None", tolerance: "float | None", *arguments: object
 ) -> Reading:
     """arguments: see `reading_form.checked_row`. Raises ValueError."""
-    from raft.app.settings.reading_form import checked_row, known_reading, usual_tolerance
+    from raft.app.settings.reading_form import checked_row, known_reading
 
     row = checked_row(*(arguments + (measure, tolerance)))  # type: ignore[arg-type]
     reading = known_reading(node, row)
@@ -25,7 +25,7 @@ def declare_reading(
             if IS_CLIENT:
                 node.follow(SENSORS)
             node.beside(TASK_NAME, follow_readings, node)
-        reading = Reading(node, row, usual_tolerance(row))
+        reading = Reading(node, row)
         node.readings.append(reading)
     if tolerance is not None:
         reading.allowed_difference = tolerance

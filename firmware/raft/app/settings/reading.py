@@ -59,6 +59,7 @@ def sample_in(row: tuple, stored: "bytes | None") -> tuple:
 class Reading:
     """See `Node.reading`. row: its declaration. Times are this board's uptimes."""
 
+    allowed_difference: "float | None" = None  # the app's `tolerance`, if it has given one
     _stored = _number = None
     own_sample: tuple = ()  # the latest sample of this board, and its time
     writer = _age_s = seen_ms = 0  # of the stored value; the last is when it arrived here
@@ -86,11 +87,10 @@ class Reading:
     is_outvoted = False
     outvoted_number: "float | None" = None  # its sample at that time
 
-    def __init__(self, node: "DeclaringNode", row: tuple, tolerance: "float | None" = None) -> None:
+    def __init__(self, node: "DeclaringNode", row: tuple) -> None:
         self.node = node
         self.row = row
         self._refreshed_ms = 0
-        self.allowed_difference = tolerance
         self.max_age_ms: int = 1000 * row[MAX_AGE_S]
         self._interval_ms = min(self.max_age_ms // WRITES, MAX_INTERVAL_MS)
         self.awaited_ms = min(self.max_age_ms, MAX_WAIT_MS)  # for which runs still wait for it

@@ -38,12 +38,6 @@ def checked_row(
     return name, unit or None, low, high, max_age_s
 
 
-def usual_tolerance(row: tuple) -> "float | None":
-    """A tenth of the declared range. None without one: see `Reading._compare_unscaled`."""
-    _, _, low, high, _ = row
-    return None if low is None or high is None else (high - low) / 10
-
-
 def known_reading(node: "DeclaringNode", row: tuple) -> "Reading | None":
     """The app's reading with that row, or None if it may be added. Raises ValueError."""
     if IS_CLIENT and node.sleeps:
