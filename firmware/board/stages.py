@@ -16,6 +16,7 @@ from raft.interpreter import (
     APP_CREATES_TASKS,
     IS_CLIENT,
     MAY_JOIN,
+    MAY_SHARE,
     MAY_USE_CLOCK,
     MAY_USE_ESPNOW,
     SMALL_HEAP,
@@ -56,6 +57,8 @@ async def open_node(board: "Board", node: "Node", has_app: bool) -> None:
     parts = _start_parts(board, node)
     if not (APP_CREATES_TASKS and node.core):  # see board/app/hosted.py
         _open_log(board, node)  # The radio joins its network meanwhile.
+    if MAY_SHARE and has_app and (node.core.doubt or not node.core.log.last):
+        _hold_app(board.tasks, node)
     _watch_links(board, node)
     await _wait_for_network(board, node)
     is_chip = WAKES_LATE and free_heap() is not None
@@ -81,6 +84,8 @@ async def open_client(board: "Board", node: "Node", has_app: bool) -> None:
     parts = _start_parts(board, node)
     node.open(board.lives.saved)
     node.on_sleep = lambda ms: deep_sleep(node, tasks, ms)  # type: ignore[assignment]
+    if MAY_SHARE and has_app:
+        _hold_app(tasks, node)
     _watch_links(board, node)
     await _wait_for_network(board, node)
     collect_early(CLIENT_GARBAGE)
@@ -140,6 +145,14 @@ def _open_log(board: "Board", node: "Node") -> None:
     node.events = board.events  # A read of the app may come before `_start_parts`.
     node.open(getattr(node, "log_device", None) or raft_partition(), identity, identity)
     identity.restore_commit(node)
+
+
+def _hold_app(tasks: "Tasks", node: "Node") -> None:
+    """Call it on a board that may have no stored values."""
+    if node._is_loading:
+        from board.app.waiting import hold_app
+
+        hold_app(tasks, node)
 
 
 def _watch_links(board: "Board", node: "Node") -> None:

@@ -94,9 +94,13 @@ class Node:
 
         Raises ConfigError for a bad argument, and RuntimeError on a deployed board.
         """
-    def run(self) -> None:
-        """Run the node and its tasks until it stops. Raises the cause if the node fails."""
-    def serve(self) -> Coroutine[Any, Any, None]:
+    def run(self, wait_for_values: bool = True) -> None:
+        """Run the node and its tasks until it stops. Raises the cause if the node fails.
+
+        wait_for_values: if false, a board that has no stored values and reaches no leader starts
+        the app with the defaults after 10 s.
+        """
+    def serve(self, wait_for_values: bool = True) -> Coroutine[Any, Any, None]:
         """The same as `run`, in the app's own event loop: await it, or make a task of it."""
     def stop(self) -> None:
         """End `run` or `serve`. All acknowledged writes are durable already."""

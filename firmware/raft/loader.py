@@ -44,7 +44,7 @@ BEFORE_RUN = (
 
 ON_DEMAND = (
     "board.levels board.logs board.versions "
-    "board.app.failed_load board.app.probation board.app.scale "
+    "board.app.failed_load board.app.probation board.app.scale board.app.waiting "
     "board.ota.acceptance board.ota.excuses board.ota.facts board.ota.orders board.ota.reuse "
     "board.ota.trial board.ota.update "
     "board.radio.channels board.radio.heal board.radio.retry board.radio.roaming "
@@ -116,7 +116,7 @@ MAKING_CODE = (
 START_CODE = (
     "board.stages:_start_parts board.stages:_watch_links board.stages:_connect_parts "
     "board.stages:_wait_for_network board.stages:_recall_failure board.stages:_start_app "
-    "board.stages:_end_start "
+    "board.stages:_end_start board.stages:_hold_app "
     "raft.program:Node.begin raft.app.settings.declared:Declared.__init__ "
     "board.radio.espnow:EspNow.__init__ board.radio.health:Health.__init__ "
     "board.radio.link:Link.__init__ board.serial.console:Console.__init__ "

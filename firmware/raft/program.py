@@ -17,6 +17,7 @@ from raft.interpreter import (
     MAY_ADD_MACHINE,
     MAY_DECLARE,
     MAY_PASS_PROOF,
+    MAY_SHARE,
     MAY_USE_CLOCK,
     SMALL_HEAP,
     sleep_ms,
@@ -75,6 +76,7 @@ class Node(Driver):
     proofs: tuple = ()  # of its outputs (board/app/proof.py)
     _shared: "Any" = None  # what `from_config` has returned
     _open_early: "Any" = None  # opens the log before the task of `serve` has had its turn
+    _needs_values = True  # whether the app waits for stored values, however long that takes
     _failures = 0  # of leader-only tasks, in a row
 
     def __init__(self, config, machine=None, events=None, device=None, supervisor=None, guard=None):
@@ -91,7 +93,7 @@ class Node(Driver):
         if MAY_DECLARE:
             self.declared: Any = ()  # settings.declared.Declared, once the app has a setting
         if not IS_CLIENT:
-            self._started_with = MAX_NUMBER  # the last index of its log at the start, once known
+            self._started_with = MAX_NUMBER  # the last index of its log when it first had values
             self._previews: tuple = ()  # see app/data/preview.py
         self._is_loading = (
             False  # whether the app's tasks wait for the copy (app/data/first_copy.py)
@@ -132,12 +134,19 @@ class Node(Driver):
             raise RuntimeError("raftctl has configured this node: use Node.from_config()")
         return _standalone().from_addresses(cls, id, addresses, key, device, options)
 
-    def run(self):
-        """Run node and program, until the node is stopped, or fails: then it raises why."""
+    def run(self, wait_for_values=True):
+        """Run node and program, until the node is stopped, or fails: then it raises why.
+
+        wait_for_values: if false, a board without stored values starts its app with the defaults.
+        """
+        if MAY_SHARE and not wait_for_values:  # Only then does it take an instance attribute.
+            self._needs_values = False
         (self.supervisor or _standalone()).run_node(self, super().serve)
 
-    def serve(self):
+    def serve(self, wait_for_values=True):
         """The same as `run`, for an app with a main coroutine: await it, or make a task of it."""
+        if MAY_SHARE and not wait_for_values:
+            self._needs_values = False
         serving = (self.supervisor or _standalone()).host(self, super().serve)
         self.is_served = True
         return serving
@@ -313,9 +322,9 @@ class Node(Driver):
         return self.sessions.machine.query(query)
 
     def _is_behind(self) -> bool:
-        """Whether its flash may have later values than its copy (app/data/preview.py)."""
+        """Whether its copy may lack values: see preview.py and first_copy.py in app/data/."""
         if IS_CLIENT:
-            return False
+            return bool(self.cache and self.cache.missing)
         if APP_CREATES_TASKS and self._open_early and not self.core:
             self._open_early()
         if not self.core or self._is_stopped:
@@ -324,10 +333,19 @@ class Node(Driver):
             return False
         if self.applied < self._started_with and min(self.age_ms(), self.stale_ms()) >= MAX_NUMBER:
             return True
-        if not (self.compaction.restored or self._is_amid):
+        if not self.compaction.restored:
             return True
         self._previews = ()
         return False
+
+    def _note_values(self) -> None:
+        """Its log has the stored values, and counts as having them from now on."""
+        self._started_with = self.core.log.last
+
+    def _require_values(self, key: bytes) -> None:
+        from raft.app.data.first_copy import require_values
+
+        require_values(self, key)
 
     def open_on_read(self, open_log: "Any") -> None:
         """For a supervisor: call that function if the app reads a value before the log is open."""
@@ -341,9 +359,7 @@ class Node(Driver):
         return self._previews[1]
 
     def read_flash(self, read: "Any") -> None:
-        """Call that function in place of a step. Raises RuntimeError if it has interrupted one."""
-        if self._is_amid:  # That step may be using the store's buffers.
-            raise RuntimeError("shared data isn't loaded yet: read it in a task")
+        """Call that function in place of a step. It must not have interrupted one."""
         self._is_amid = True
         try:
             read()
@@ -461,11 +477,13 @@ class Node(Driver):
         """The node is open: start the tasks that wait."""
         self.runner = runner
         if not IS_CLIENT and self.core:
-            self._started_with = self.core.log.last
+            # Otherwise `first_copy.lacks_values` decides when the log has the stored values.
+            if self.core.log.last and self.core.recovery.has_vote() or not self._needs_values:
+                self._note_values()
         tasks, self._waiting = self._waiting, []
         for name, function, args, needs_copy in tasks:
             (self._start_loaded if needs_copy else self.beside)(name, function, *args)
-        if self._is_loading:
+        if MAY_SHARE and self._is_loading:
             from raft.app.data.first_copy import start_tasks
 
             runner.start("first_copy", start_tasks, self)
@@ -487,7 +505,7 @@ class Node(Driver):
 
     def _start_loaded(self, name: str, function: "Any", *args: object) -> None:
         """As `beside`, for code of the app that may read the local copy at once."""
-        if self._is_loading or not self.runner:
+        if MAY_SHARE and self._is_loading or not self.runner:
             self._waiting.append((name, function, args, True))
         else:
             self.beside(name, function, *args)

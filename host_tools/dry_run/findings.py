@@ -236,6 +236,8 @@ class Findings:
 
 
 def _is_ordinary(error: BaseException) -> bool:
+    if hasattr(error, "wait_for_values"):  # A client board would raise it at every start.
+        return False
     return type(error).__name__ in ORDINARY or bool(getattr(error, "is_outage", False))
 
 

@@ -218,6 +218,32 @@ def test_a_node_that_is_served_in_a_programs_own_loop_ends_with_its_task(tmp_pat
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("waits", [True, False])
+def test_a_new_node_that_is_alone_shows_no_empty_store(tmp_path: Path, waits: bool) -> None:
+    program = f"""
+    from raft.requests import NotCommitted
+
+    node = Node.from_addresses(1, {{**ADDRESSES, 2: ADDRESSES[1][:-1] + "2"}}, KEY)
+    visits = node.counter("visits")
+
+    async def main():
+        serving = asyncio.create_task(node.serve(wait_for_values={waits}))
+        for _ in range(2):
+            try:
+                print("result:", visits.value)
+            except NotCommitted:
+                print("result: none")
+            await asyncio.sleep(0.2)
+        serving.cancel()
+
+    asyncio.run(main())
+    """
+    results = re.findall("^result: (.*)", output_of(tmp_path, program), re.M)
+
+    assert results == ["none" if waits else "0"] * 2
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
 def test_a_job_that_ignores_the_loss_of_its_lock_ends_the_program(tmp_path, interpreter):
     program = """

@@ -1,5 +1,7 @@
 """What an app sees of its settings, dicts and counters just after its board has started."""
 
+from pathlib import Path
+
 import pytest
 
 from host_tools.testing import Project
@@ -30,21 +32,26 @@ READERS = {
     "measure": "node.reading('air', measure=look)" + RUN,
     "main": "async def main():\n    asyncio.create_task(node.serve())\n    await watch()\n"
     "asyncio.run(main())",
+    "after an await": "async def main():\n    asyncio.create_task(node.serve())\n"
+    "    await asyncio.sleep(0)\n    await watch()\nasyncio.run(main())",
+    "earlier task": "async def main():\n    asyncio.create_task(watch())\n    await node.serve()\n"
+    "asyncio.run(main())",
+    "timer": "import machine\nmachine.Timer(0).init(period=500, callback=look)" + RUN,
     "own task": "async def main():\n    await asyncio.gather(watch(), node.serve())\n"
     "asyncio.run(main())",
 }
 STORED = "sees 5 200 7 1"
 
 
-def project_with(folder, program, board="esp32_generic", has_client=False):
+def project_with(folder, program, board="esp32_generic", has_client=False, head=HEAD, check=True):
     text = '[cluster]\nname = "beds"\nheartbeat_ms = 100\nelection_ms = [400, 800]\n'
     for id in (1, 2, 3, 11)[: 3 + has_client]:
         text += "[[client]]\n" if id == 11 else "[[node]]\nport = 7100\nclient_port = 7200\n"
         text += f'id = {id}\nmac = "02:00:00:00:00:{id:02}"\nboard = "{board}"\n'
     (folder / "cluster.toml").write_text(text + '[app]\nname = "beds"\n')
     (folder / "apps").mkdir()
-    (folder / "apps" / "beds.py").write_text(HEAD + program)
-    return Project(folder)
+    (folder / "apps" / "beds.py").write_text(head + program)
+    return Project(folder, check=check)
 
 
 def store(project, has_snapshot=False):
@@ -131,10 +138,93 @@ def test_a_board_without_values_of_its_own_waits_for_the_others(tmp_path):
         assert seen_after_restart(project, project.boards[1], 15) == {STORED}
 
 
-@pytest.mark.parametrize("id", [1, 11])
-def test_a_new_board_that_is_alone_still_starts_its_tasks(tmp_path, id):
-    with project_with(tmp_path, READERS["task"], has_client=True) as project:
-        project.boards[1].cut_power()
-        leave_alone(project)
+def restart_alone_and_blank(project: Project, id: int) -> set[str]:
+    """Board 1 loses its log, and board 11 is a client. Returns what that board's app sees."""
+    project.boards[1].cut_power()
+    leave_alone(project)
+    if id == 1:
+        project.boards[1]._inner.erase()
+    return seen_after_restart(project, project.boards[id], 80)
 
-        assert seen_after_restart(project, project.boards[id], 14) == {"sees 20 0 0 0"}
+
+def said(project: Project, id: int, text: str) -> list[str]:
+    return [line for line in project.boards[id].lines if text in line]
+
+
+@pytest.mark.parametrize(
+    ("reader", "id"),
+    [(reader, 1) for reader in READERS]
+    + [(reader, 11) for reader in READERS if reader not in ("on_role", "main")],
+)
+def test_a_board_without_values_waits_however_long_and_says_so(
+    tmp_path: Path, reader: str, id: int
+) -> None:
+    with project_with(tmp_path, READERS[reader], has_client=id == 11) as project:
+        store(project)
+
+        assert not restart_alone_and_blank(project, id)
+        assert len(said(project, id, " app_waiting")) == 1
+        assert project.boards[id]._inner.node.status()["app"] == "waiting"
+
+        for other in (2, 3):
+            project.boards[other].restore_power()
+        project.run(30)
+        assert {*said(project, id, "sees")} == {STORED} and not said(project, id, " failure ")
+        assert project.boards[id]._inner.node.status()["app"] == "running"
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_every_app_starts_with_its_defaults_in_a_new_cluster(tmp_path: Path, reader: str) -> None:
+    with project_with(tmp_path, READERS[reader]) as project:
+        project.run(15)
+        project.set("notes/text", "")
+        project.run(15)
+
+        for id in project.boards:
+            assert said(project, id, "sees 20 0 0") and not said(project, id, " failure ")
+        assert "app_" not in str(project.health()["problems"])
+
+
+@pytest.mark.parametrize("id", [1, 11])
+@pytest.mark.parametrize("reader", ["task", "main"])
+def test_an_app_may_do_without_the_stored_values(tmp_path: Path, reader: str, id: int) -> None:
+    program = READERS[reader].replace("node.run()", "node.run(wait_for_values=False)")
+    program = program.replace("node.serve()", "node.serve(wait_for_values=False)")
+    with project_with(tmp_path, program, has_client=True) as project:
+        store(project)
+
+        assert restart_alone_and_blank(project, id) == {"sees 20 0 0 0"}
+        assert not said(project, id, " app_waiting")
+
+
+@pytest.mark.parametrize("id", [1, 11])
+def test_a_dict_that_a_task_opens_is_not_empty_at_first(tmp_path: Path, id: int) -> None:
+    program = "@node.task\nasync def show():\n    print('sees', len(node.dict('notes')))" + RUN
+    head = HEAD.partition("target =")[0]
+    with project_with(tmp_path, program, has_client=True, head=head) as project:
+        store(project)
+
+        assert not restart_alone_and_blank(project, id)
+        assert len(said(project, id, " app_waiting")) == 1
+        for other in (2, 3):
+            project.boards[other].restore_power()
+        project.run(30)
+        assert said(project, id, "sees") == ["sees 1"]
+
+
+@pytest.mark.parametrize("id", [1, 11])
+def test_an_app_without_shared_data_does_not_wait(tmp_path: Path, id: int) -> None:
+    program = "@node.task\nasync def show():\n    print('sees nothing')" + RUN
+    head = HEAD.partition("target =")[0]
+    with project_with(tmp_path, program, has_client=True, head=head) as project:
+        assert restart_alone_and_blank(project, id) == {"sees nothing"}
+
+
+def test_the_verdict_names_a_client_whose_values_do_not_fit(tmp_path: Path) -> None:
+    with project_with(tmp_path, READERS["task"], has_client=True, check=False) as project:
+        project.boards[11].cut_power()
+        for number in range(10):
+            project.set(f"notes/{number}", "x" * 900)
+
+        assert not seen_after_restart(project, project.boards[11], 20)
+        assert ("client 11", "app_waiting") in map(tuple, project.health()["problems"])

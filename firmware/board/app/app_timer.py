@@ -50,6 +50,8 @@ class Timer:
             try:
                 result = callback(self)  # type: ignore[misc]
             except Exception as e:
+                if getattr(e, "is_outage", False):
+                    return None  # It has read shared data before the board has any.
                 if self._name not in dead:
                     dead[self._name] = None
                     report("timer", e)

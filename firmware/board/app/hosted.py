@@ -7,7 +7,7 @@ coroutine. Loaded only for such apps.
 import asyncio
 
 from board.supervision.tasks import STEP_MS
-from raft.interpreter import IS_CLIENT, IS_CPYTHON, sleep_ms
+from raft.interpreter import IS_CLIENT, IS_CPYTHON, MAY_SHARE, sleep_ms
 from raft.loader import BEFORE_OPEN, end_stage
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -28,6 +28,10 @@ def start(board, lives, node, serve):
         task = asyncio.create_task(_serve(board, node, serve))
         lives.running = running
         board.resume = lambda: asyncio.run(_until(task.done))
+        if MAY_SHARE and node._is_loading:  # The app's tasks may have a turn before the node's.
+            from board.app.waiting import hold_app
+
+            hold_app(board.tasks, node)
         if not IS_CLIENT:
             node.open_on_read(lambda: _open_log(board, node))
     return _until(node.is_stopped)

@@ -20,10 +20,11 @@ class Tasks(Runner):
     log: None unless somebody reads what the board prints (logs.py).
     restarting: None, or the task that ends the jobs and resets the board (reboot.py).
     open_update: None unless the board is receiving an update (ota/update.py).
+    waiting: None unless the app's own tasks wait for stored values (app/waiting.py).
     transfers: a term, and how often an update has tried to transfer its leadership (reboot.py).
     """
 
-    probation = scale = log = restarting = open_update = None
+    probation = scale = log = restarting = open_update = waiting = None
     transfers = 0, 0
     _untold = 0
 

@@ -4,7 +4,11 @@ import asyncio
 import sys
 
 from board.record import OWN
-from raft.interpreter import IS_CPYTHON, WAKES_LATE, forgotten, ticks_diff, ticks_ms
+from raft.interpreter import IS_CPYTHON, MAY_SHARE, WAKES_LATE, forgotten, ticks_diff, ticks_ms
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Coroutine
 
 # Allowed for a step in which the node may have loaded code for the task. A computer compiles it.
 LOADING_MS, COMPILING_MS = 50, 250
@@ -58,13 +62,18 @@ class OwnTask(Watched):
     """A task that the app has created. Nothing starts it again, so the verdict reports its end."""
 
     is_of_job = False
+    pause: "Coroutine[object, None, None]"  # in which it waits for stored values
 
     def send(self, value: object, error: "BaseException | None" = None) -> object:
+        if MAY_SHARE and self._tasks.waiting and not error and self._tasks.waiting.is_holding():
+            return self._tasks.waiting.skip_turn(self)
         try:
             return super().send(value, error)
         except StopIteration:
             raise
         except Exception as e:
+            if MAY_SHARE and self._tasks.waiting and self._tasks.waiting.defers(e):
+                return self._tasks.waiting.skip_turn(self)
             try:
                 from board.supervision.dead_tasks import note_dead_task
 

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from raft.interpreter import is_cancelled, print_exception, sleep_ms
+from raft.interpreter import MAY_OPEN_KEYS, is_cancelled, print_exception, sleep_ms
 
 PAUSE_MS = 1000  # before a task that has failed is started again
 LET_GO_MS = 10
@@ -100,6 +100,10 @@ class Task:
                 if isinstance(e, asyncio.CancelledError):
                     if self._is_stopped or is_cancelled(self.handle):
                         raise
+                if MAY_OPEN_KEYS and hasattr(e, "wait_for_values"):
+                    # The task has opened a dict or a counter itself (data/first_copy.py).
+                    await e.wait_for_values()
+                    continue
                 runner.failed(name, e)
                 try:
                     if runner.node and not getattr(e, "is_outage", False):

@@ -18,6 +18,7 @@ PHRASES = {
     "overfull": "is overfull",
     "lagging": "doesn't keep up",
     "app_failed": "has an app that has failed",
+    "app_waiting": "has an app that waits for the stored values",
     "disabled": "has disabled its app or a task",
     "updating": "has stopped its app for an update",
     "rolled_back": "has fallen back to another version than the other boards run",

@@ -14,7 +14,7 @@ RELAY_FAULTS = "no_proof", "stuck"
 class Summary:
     """What the verdict needs of a status: a board has no room for several whole ones."""
 
-    app_fault = ""  # "app_failed", "disabled" or "updating"
+    app_fault = ""  # "app_failed", "app_waiting", "disabled" or "updating"
     # For each job: (name, state, whether it gives a reason, whether it is a schedule, whether a
     # function waits for its lock, the number of its outputs)
     jobs: "Sequence[tuple]" = ()
@@ -86,8 +86,8 @@ def _fault(status: "Mapping") -> str:
 
 def summary(status: "Mapping") -> Summary:
     one = Summary(_fault(status), status.get("leader", 0))
-    if status.get("app") == "failed":
-        one.app_fault = "app_failed"
+    if status.get("app") in ("failed", "waiting"):
+        one.app_fault = "app_" + status["app"]
     elif "left_out" in status:
         one.app_fault = "updating" if status.get("cause") == "update" else "disabled"
     guarded = [output[1] for output in status.get("outputs", ())]

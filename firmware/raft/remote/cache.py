@@ -30,6 +30,7 @@ class Cache:
 
     changes: the latest ones, for the app's watches. turn: which of the nodes is watched.
     logs: rises whenever `index` is one of another log, because the cluster was wiped or recovered.
+    missing: the prefixes whose keys it has never had.
     current_at: by `uptime()`, when the keys were last known to be current; None: never.
     """
 
@@ -42,6 +43,7 @@ class Cache:
         self._uptime = uptime
         self._connection = connection
         self._prefixes: list = []
+        self.missing: list[bytes] = []
         self._common = b""
         self._turn = turn
         self._has_failed = False
@@ -55,6 +57,7 @@ class Cache:
             while not prefix.startswith(self._common):
                 self._common = self._common[:-1]
             self._prefixes.append(prefix)
+            self.missing.append(prefix)
             self.is_current = False
 
     def has(self, key: bytes) -> bool:
@@ -126,7 +129,8 @@ class Cache:
         store.on_change = self.changes.add
         self.changes.reset(index)
         self.store, self.index = store, index
-        self.is_current = prefixes == len(self._prefixes)
+        self.missing = self._prefixes[prefixes:]
+        self.is_current = not self.missing
 
     def _adopt(self, epoch: bytes) -> None:
         """epoch: of a node's reply; zeros if the node knows none."""

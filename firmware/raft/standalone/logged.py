@@ -19,7 +19,7 @@ _NEWLINE = getattr(os, "linesep", "\n")
 ERRORS = "alarm", "crash", "failure", "machine_fault"
 WARNINGS = (
     "damage", "flash_fault", "learner", "lock_failed", "lock_kept", "lock_lost", "out", "overfull",
-    "foreign", "old_copy", "stuck", "swapped", "wiped",
+    "app_waiting", "foreign", "old_copy", "stuck", "swapped", "wiped",
 )  # fmt: skip
 
 

@@ -45,6 +45,7 @@ NEWS = {
     "link_kept": "it has kept the app's Wi-Fi call {call}() away from the node's link",
     "replaced": "it has replaced the file {file}, and kept the old one as {kept}",
     "sleep": "it sleeps for {seconds} s",
+    "app_waiting": "its app waits until it has the stored values from the cluster",
     "retry": "it tries the app's task {task} again",
     "forgiven": "the app's task {task} works again",
     "updating": "it has started without its app, to receive an update",

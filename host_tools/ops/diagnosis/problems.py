@@ -38,6 +38,8 @@ TABLE = {
         "lagging": "its link probably loses long datagrams, so move it nearer to the access point, "
         "or check the network's MTU",
         "app_failed": "`raftctl logs BOARD` shows the traceback; the board retries by itself",
+        "app_waiting": "it starts once the board has reached a leader; if there is one, see "
+        "`raftctl logs BOARD`",
         "disabled": "see why with `raftctl logs BOARD`",
         "updating": "it starts again within a minute after the update",
         "rolled_back": "upgrade it with `raftctl deploy`, which shows why if that fails again",

@@ -78,6 +78,7 @@ READABLE = (
     "raft.remote.cache", "raft.state.expiry", "raft.node.server.vetoes", "raft.health.survey",
     "board.memory.no_bluetooth", "raft.app.data.guarded", "raft.node.report.machine_fields",
     "raft.app.data.contract", "raft.state.json_text", "raft.health.survey_start",
+    "raft.app.data.first_copy",
 )  # fmt: skip
 MISTAKES = "raft.app.mistakes"  # The linker makes this on-demand module of some of those texts.
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
@@ -215,6 +216,8 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     known |= {"GROWN_BYTES": board.heap_bytes} if board.heap_bytes != USUAL_HEAP_BYTES else {}
     known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_CLOCK": used.has_clock or bool(CLOCK & set(used.attributes))}
+    known |= {"MAY_SHARE": bool({"setting", "dict", "counter"} & {*used.attributes})}
+    known |= {"MAY_OPEN_KEYS": bool({"dict", "counter"} & {*used.attributes})}
     known |= {"APP_HAS_SETTINGS": "setting" in used.parts}
     known |= {"MAY_DECLARE": bool({"setting", "declared"} & set(used.attributes))}
     known |= {"MAY_READ_SENSORS": "reading" in used.parts}

@@ -34,6 +34,7 @@ CASES = {
     "incomplete": {2: {"more": 1}},
     "no_member": {1: {"members": members(2, index=2)}},
     "app_failed": {2: {"app": "failed"}},
+    "app_waiting": {2: {"app": "waiting"}},
     "no_sensor": {2: {"sensors": {"air": "starting"}}},
     "silent": {2: {"sensors": {"air": "silent"}}},
     "no_number": {2: {"sensors": {"air": "no_number"}}},

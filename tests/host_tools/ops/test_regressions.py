@@ -46,6 +46,7 @@ def problems(fields):
         (SOUND, {"ended": ["task show"]}, {"ended": ["task show"]}, False),
         (SOUND, SOUND, {"uses": ["air"], "sensors": {"air": "starting"}}, False),
         (SOUND, SOUND, failed_job("NotCommitted('the store is full')"), True),
+        (SOUND, SOUND, {"app": "waiting"}, False),
         (SOUND, SOUND, DRY, True),
         (SOUND, DRY, DRY, False),
     ],

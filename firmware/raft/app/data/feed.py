@@ -104,7 +104,8 @@ class Feed:
         else:
             # The log of a node that has just started is history: skip to the present state.
             self._looks += 1
-            if self._looks == START_LOOKS and node.applied < node.core.commit:
+            is_early = node.applied < node.core.commit or node._started_with == MAX_NUMBER
+            if self._looks == START_LOOKS and is_early:
                 self._looks -= 1
             elif self._looks == START_LOOKS:
                 self._find_all(True)

@@ -16,6 +16,8 @@ COPY_BYTES = 48  # The heap that a key in a list takes beyond its length, at mos
 def texts(node: "DataNode", prefix: str) -> "Iterator[str]":
     """Yield the keys that have the prefix, without it and in order."""
     store, start = _store(node), prefix.encode()
+    if IS_CLIENT and node._is_behind():
+        node._require_values(start)
     if not IS_CLIENT and node._is_behind():
         keys: "Iterable[bytes]" = node._latest_keys(start)
     elif not store:
@@ -29,7 +31,7 @@ def texts(node: "DataNode", prefix: str) -> "Iterator[str]":
 
 def count_texts(node: "DataNode", prefix: str) -> int:
     store, start = _store(node), prefix.encode()
-    if not IS_CLIENT and node._is_behind():
+    if node._is_behind():
         store = None
     if store and SMALL_HEAP:
         return _length(_shown(_scan(store, start), start))

@@ -9,10 +9,10 @@ One scan finds the *changes* of a whole dict: by key, the value that the log's e
 
 import struct
 
-from raft.consensus.rpc import COMMAND, MAX_DATA
+from raft.consensus.rpc import COMMAND, MAX_DATA, MAX_NUMBER
 from raft.interpreter import SMALL_HEAP, ticks_diff, ticks_ms
 from raft.loader import keep
-from raft.requests import own_value
+from raft.requests import outage, own_value
 from raft.state.blobs import HEAD_BYTES
 from raft.state.kv import is_expected, value_at
 from raft.state.machines import EXPIRING
@@ -33,7 +33,7 @@ TTL_BYTES = 4
 
 
 def latest_value(node: "DataNode", key: bytes) -> "bytes | None":
-    """Raises RuntimeError in a callback that has interrupted the starting node."""
+    """Raises NotCommitted if the node has no values, or a callback has interrupted its step."""
     changes = _changes(node, key[: key.find(b"/") + 1] or key)
     value = changes[key] if key in changes else _applied_value(node, key)
     is_unknown = value is LEFT_OUT or value is None and MORE in changes and key not in changes
@@ -64,6 +64,10 @@ def _applied_value(node: "DataNode", key: bytes) -> "bytes | None":
 
 def _changes(node: "DataNode", prefix: bytes) -> dict:
     """prefix: of a dict, or a counter's key."""
+    if node._started_with == MAX_NUMBER:
+        from raft.app.data.first_copy import require_values
+
+        require_values(node, prefix)
     keep(__name__)  # A board that is alone may read in a loop for hours.
     known = node.known_previews()
     if prefix not in known:
@@ -72,6 +76,8 @@ def _changes(node: "DataNode", prefix: bytes) -> dict:
 
 
 def _scanned(node: "DataNode", wanted: bytes, is_prefix: bool) -> dict:
+    if node._is_amid:  # That step may be using the store's buffers.
+        raise outage("shared data isn't loaded yet: read it in a task")
     began, scan = ticks_ms(), _Scan(node, wanted, is_prefix)
     node.read_flash(lambda: scan.read_log(scan.read_base() + 1))
     if node.runner:  # This time doesn't count against the app's task.

@@ -172,11 +172,17 @@ class Counter:
 
 
 def shown_value(node, key: bytes):
-    """The latest value (bytes or None) that the node has, even if it has yet to apply that."""
-    if not IS_CLIENT and node._is_behind():
-        from raft.app.data.preview import latest_value
+    """The latest value (bytes or None) that the node has, even if it has yet to apply that.
 
-        return latest_value(node, key)
+    Raises NotCommitted on a board that has no values yet.
+    """
+    if node._is_behind():
+        if IS_CLIENT:
+            node._require_values(key)
+        else:
+            from raft.app.data.preview import latest_value
+
+            return latest_value(node, key)
     return requests.own_value(node, key)
 
 

@@ -16,7 +16,6 @@ class Setting:
     def __init__(self, node, row: tuple) -> None:
         self._node = node
         self.row = row
-        self._seen = None  # the stored bytes, when they were last read
 
     @property
     def name(self) -> str:
@@ -30,12 +29,7 @@ class Setting:
     @property
     def value(self):
         """From the local copy. Raises ValueError if the stored value doesn't fit."""
-        seen = shown_value(self._node, self.store_key())
-        if IS_CLIENT:
-            self._seen = seen
-        elif seen is not None or self._node.core and self._node.compaction.restored:
-            self._seen = seen  # a key may be missing while a snapshot is loaded
-        return self._checked(self._seen)
+        return self._checked(shown_value(self._node, self.store_key()))
 
     def __call__(self):
         """The same as `value`, so that a schedule can take the setting itself."""

@@ -251,6 +251,9 @@ class Judge:
 
     def _awaited_sample(self, board: ObservedBoard, status: Status, now: float) -> str:
         """A reading that the board has yet to measure. Raises DeployError if that is late."""
+        if status.summary.app_fault == "app_waiting":  # Its `measure` functions haven't started.
+            board.started_at = now
+            return ""
         job, has_sensor = board.job, dict(status.summary.sensors)
         elsewhere = {
             name

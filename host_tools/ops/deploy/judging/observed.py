@@ -83,6 +83,8 @@ class ObservedBoard:
         for problem in [one for one in found if one.type != RAISED] or found:
             is_known = any(old.name == problem.name for old in self.before)
             yield "as before, " * is_known + self.sentence(problem)
+        if status.summary.app_fault == "app_waiting":
+            yield "its app hasn't run yet, and waits for the stored values: see `raftctl status`"
         states = dict(status.summary.sensors)
         # A task may feed a new reading, and shows that only by its first sample.
         lacking = {*(status.summary.no_values or ())}

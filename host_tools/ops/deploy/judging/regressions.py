@@ -26,7 +26,7 @@ OF_BOARD = (
 # A deployment's own restarts cause the first row of the verdict's problems for a while. The second
 # comes of the sensors, the clocks or the stored values, whatever the version.
 UNRELATED = (
-    "blocked", "late", "no_holder", "no_sensor", "no_time", "no_value", "unstable",
+    "app_waiting", "blocked", "late", "no_holder", "no_sensor", "no_time", "no_value", "unstable",
     "clock", "differs", "misfit", "overdue", "overrun",
 )  # fmt: skip
 SLIPS = "NameError", "TypeError", "AttributeError", "ImportError"  # Code causes these, not wires.
