@@ -2,6 +2,7 @@
 
 import pytest
 
+from host_tools.cli.commands import jobs as jobs_command
 from host_tools.raftlib import history, hold_format, job_keys, ledger
 from raft.node.server import vetoes
 from tests.product.generated import tanks
@@ -104,6 +105,20 @@ def test_a_first_overrun_outlasts_an_upgrade_and_a_rollback(released, first, sec
         assert tank.floods() == 2 and ("job pump", "overrun") in tank.verdict().problems
         periods = relay_periods(tank.boards, 0)
         assert periods[1].start - periods[0].end >= 1000 * (2 * MAX_ON_S + 10)  # the rest
+
+
+@pytest.mark.slow
+def test_raftctl_shows_a_first_overrun_and_clears_it(capsys):
+    with Tank(1, "exclusive", (1, 0)) as tank, tank.computer.client() as client:
+        tank.start()
+        overrun_once(tank)
+
+        jobs_command._list(client, as_json=False)
+        _, sentence = jobs_command._unpause(client, "pump")
+
+        assert "a second overrun within 7d00h stops it" in capsys.readouterr().out
+        assert sentence == "pump wasn't paused. Its overrun no longer counts."
+        assert overrun_once(tank)
 
 
 @pytest.mark.slow
