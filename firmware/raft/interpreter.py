@@ -43,6 +43,7 @@ MAY_PASS_PROOF = True  # the same, or any call with `**` may give it one
 MAY_RESUME = True  # a schedule has `resume=True`
 MAY_REST = True  # an output has a `min_off_s` or an `interlock`
 MAY_INTERLOCK = True  # an output has an `interlock`, or any call with `**` may give it one
+MAY_MARK = True  # a step of a run may have `repeat`
 MAY_ADD_MACHINE = True  # the app has a state machine of its own
 MAY_USE_CLOCK = True  # the app uses the time of day
 APP_CREATES_TASKS = True  # the app calls asyncio to start tasks

@@ -267,7 +267,7 @@ def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built
     min_kb = plan.min_room_kb(0 if board.is_client else own_keys + costs.EXPIRY_BYTES * has_expiry)
     running = costs.of_parts("heap", counts)
     resumes = "resume" in used.timing
-    work = activities.of(node, board, counts, resumes, conflicts.may_mark_steps(app.sources))
+    work = activities.of(node, board, counts, resumes, used.marks_steps)
     # An app that only fits without the modules for sharing gets warnings in their place.
     # The one that hides the keys stays, even if the app is then refused.
     needed = sharing.needed(app.usage, bool(app.missing), board)

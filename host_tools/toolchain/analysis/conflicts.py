@@ -124,16 +124,6 @@ def may_resume(sources: Mapping[str, Path]) -> bool:
     return {ast.unparse(word) for word in words if word.arg in ("resume", None)} != {"resume=False"}
 
 
-def may_mark_steps(sources: Mapping[str, Path]) -> bool:
-    """Whether the app may pass `repeat` to `run.sleep`, by its name or by its position."""
-    trees = (parsed(file) for path, file in sources.items() if path.endswith(".py"))
-    for node in (node for tree in trees for node in ast.walk(tree)):
-        match node:
-            case ast.keyword("repeat") | ast.Call(ast.Attribute(attr="sleep"), [_, _, *_]):
-                return True
-    return False
-
-
 def parsed(file: Path) -> ast.Module:
     """Empty if it can't be read, which compiling it reports."""
     try:

@@ -60,6 +60,7 @@ class Usage:
     keyword or string in a call of a method, with "" for any call and "*" for one that unpacks.
     following: (attribute, text) for each keyword or string that follows the attribute before the
     next assignment. The arguments of a decorator show only here, as it is no call of a method.
+    may_get_more: the attributes that aren't always called at once, with just one plain argument.
     """
 
     imports: list[Import] = field(default_factory=list)
@@ -80,6 +81,7 @@ class Usage:
     opaque: set[str] = field(default_factory=set)
     passed: set[tuple[str, str]] = field(default_factory=set)
     following: set[tuple[str, str]] = field(default_factory=set)
+    may_get_more: set[str] = field(default_factory=set)
 
 
 def of(module: Module) -> Usage:
@@ -184,9 +186,13 @@ class _Reader:
             (usage.own if self._is_self(at - 1) else others).add(name)
             if code in (LOAD_METHOD, LOAD_SUPER_METHOD):
                 self._methods.append(name)
+            else:
+                usage.may_get_more.add(name)
         elif code in (CALL_METHOD, CALL_METHOD_VAR_KW) and self._methods:
             method = self._methods.pop()
             usage.passed.add((method, "*" if code == CALL_METHOD_VAR_KW else ""))
+            if code == CALL_METHOD_VAR_KW or instruction.operand != 1:
+                usage.may_get_more.add(method)
             if self._is(at + 1, GET_ITER) and self._is(at + 3, YIELD_FROM):
                 usage.awaited.add(method)
         usage.unpacks |= code in (CALL_FUNCTION_VAR_KW, CALL_METHOD_VAR_KW)

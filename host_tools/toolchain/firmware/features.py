@@ -115,6 +115,7 @@ class Features:
     rotates, has_proof, has_interlock: it names the arguments `rotate`, `proof` and `interlock`.
     output_options: those of RUN_OPTIONS that its outputs may have.
     unpacks: it has outputs, and any call with `*` or `**`, which may be one of an alias.
+    marks_steps: it may pass `repeat` to `run.sleep`.
     """
 
     parts: tuple[str, ...] = ()
@@ -133,6 +134,7 @@ class Features:
     has_interlock: bool = False
     output_options: tuple[str, ...] = ()
     unpacks: bool = False
+    marks_steps: bool = False
 
 
 def computes_names(usage: Usage) -> bool:
@@ -218,6 +220,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
             if everything or name in usage.texts | usage.opaque or ("output", "*") in usage.passed
         ),
         "output" in named and (everything or usage.unpacks),
+        bool(timing) and (everything or "sleep" in usage.may_get_more | usage.texts | usage.opaque),
     )
 
 

@@ -224,7 +224,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     known |= {"MAY_KEEP_LOCKS": bool({"exclusive", "lock"} & set(used.parts))}
     known |= {"MAY_PROVE": "proof" in used.output_options}
     known |= {"MAY_PASS_PROOF": "proof" in used.output_options or used.unpacks}
-    known |= {"MAY_RESUME": "resume" in used.timing}
+    known |= {"MAY_RESUME": "resume" in used.timing, "MAY_MARK": used.marks_steps}
     known |= {"MAY_REST": bool({"min_off_s", "interlock"} & set(used.output_options))}
     known |= {"MAY_INTERLOCK": bool(INTERLOCKING & set(used.keywords))}
     known |= {"MAY_ADD_MACHINE": "machine" in used.attributes}

@@ -13,6 +13,8 @@ for as long as a follower stays on. A zone is finished once its followers are of
 valve has taken its place.
 """
 
+from raft.interpreter import MAY_MARK
+
 MAX_UNMARKED_MS = 30000
 UNMARKED = "a lead time needs repeat=True"
 CHANGED = "a lead time can't be repeated as it was"
@@ -51,11 +53,12 @@ class Leads:
             self._open(mask, repeat)
         if self._current:
             self._current.length_ms += length_ms
-        for lead in self._leads:
-            if lead.primers and mask and not lead.followers:
-                lead.gap_ms += length_ms
-            elif lead.followers and not lead.primers:
-                lead.overlap_ms += length_ms
+        if MAY_MARK:
+            for lead in self._leads:
+                if lead.primers and mask and not lead.followers:
+                    lead.gap_ms += length_ms
+                elif lead.followers and not lead.primers:
+                    lead.overlap_ms += length_ms
 
     def owe(self, ms: int) -> None:
         """That much of the present step has passed without all of its outputs."""
@@ -72,8 +75,8 @@ class Leads:
     def first(self, mask: int) -> "Lead | None":
         """The lead time that has to pass before all of those outputs may be on, or None."""
         for lead in self._leads:
-            is_repeated = lead.is_marked and lead is not self._current
-            needs = lead.followers if lead.primers else lead.pins
+            is_repeated = MAY_MARK and lead.is_marked and lead is not self._current
+            needs = lead.followers if MAY_MARK and lead.primers else lead.pins
             if lead.owed_ms > 0 and needs & mask and (is_repeated or mask & ~lead.allowed):
                 return lead
         return None
@@ -89,7 +92,9 @@ class Leads:
     def obstacle(self) -> str:
         """Why the run can't go on with the present step, or ""."""
         for lead in self._leads:
-            if not lead.allowed or lead.primers and lead.is_unclear and lead.owed_ms > 0:
+            if MAY_MARK and (
+                not lead.allowed or lead.primers and lead.is_unclear and lead.owed_ms > 0
+            ):
                 return CHANGED
             is_possible = lead.is_marked or lead.is_alone and lead.length_ms <= MAX_UNMARKED_MS
             if self._mask & ~lead.allowed and not is_possible:
@@ -99,13 +104,13 @@ class Leads:
     def _close(self, mask: int, repeat: "bool | None") -> None:
         """The outputs have changed to that mask."""
         for lead in self._leads:
-            if lead.is_marked and self._primes(lead, mask, repeat):
+            if MAY_MARK and lead.is_marked and self._primes(lead, mask, repeat):
                 continue
-            if lead.is_marked:
+            if MAY_MARK and lead.is_marked:
                 self._narrow(lead, mask)
             elif not lead.is_followed:
                 # A valve with a mark may join one that has had its own, as when zones overlap.
-                is_overlap = repeat and lead.pins & self._marked and mask != lead.pins
+                is_overlap = MAY_MARK and repeat and lead.pins & self._marked and mask != lead.pins
                 if lead.pins & ~mask or is_overlap:
                     lead.pins = 0
                 lead.is_followed = bool(mask & ~lead.allowed)
@@ -145,7 +150,7 @@ class Leads:
     def _open(self, mask: int, repeat: "bool | None") -> None:
         before, self._mask, self._current = self._mask, mask, None
         partners = self._note_partners(mask)
-        if repeat:
+        if MAY_MARK and repeat:
             self._add(Lead(mask & ~before or mask, mask, True))
             self._marked |= mask & ~before or mask
         elif repeat is None and mask & ~self._marked:

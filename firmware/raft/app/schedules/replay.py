@@ -10,7 +10,7 @@ leads.py says in which order the outputs go on again, and losses.py whether the 
 from raft.app.schedules.ledger import OVERLAP
 from raft.app.schedules.life import REPLAYING, RUNNING, end, fall_short
 from raft.app.schedules.losses import SHORT, Losses
-from raft.interpreter import MAY_PROVE
+from raft.interpreter import MAY_MARK, MAY_PROVE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ class Replay:
             losses.note_place(left_ms, self._skip_ms, self._on_times())
         elif life.step > self._step:
             losses.lose(length_ms - left_ms)
-        if life.step >= self._step and repeat:
+        if MAY_MARK and life.step >= self._step and repeat:
             left_ms = length_ms
             losses.forgive()
         if self._leads:
@@ -122,14 +122,7 @@ class Replay:
         """Some of the present step is left."""
         life, mask = self._life, self._mask
         if self._leads:
-            obstacle = self._leads.obstacle()
-            for lead in self._leads.primings():
-                for one in self._outputs:
-                    is_possible = (
-                        one.taking and not 0 < one.max_on_ms < lead.length_ms + lead.owed_ms
-                    )
-                    if (lead.primers & ~mask) >> one.number & 1 and not is_possible:
-                        obstacle = "pin %d can't get its marked step again" % one.number
+            obstacle = MAY_MARK and self._priming_obstacle(self._leads) or self._leads.obstacle()
             if obstacle:
                 end(life, obstacle)
         if life.phase == REPLAYING:
@@ -142,10 +135,23 @@ class Replay:
             if not life.detour:
                 life.lacking = 0
 
+    def _priming_obstacle(self, leads: "Leads") -> str:
+        for lead in leads.primings():
+            for one in self._outputs:
+                is_possible = one.taking and not 0 < one.max_on_ms < lead.length_ms + lead.owed_ms
+                if (lead.primers & ~self._mask) >> one.number & 1 and not is_possible:
+                    return "pin %d can't get its marked step again" % one.number
+        return ""
+
     def defers(self, bit: int, wanted: int) -> bool:
         """The function switches that output on. Returns whether its next step has to decide."""
         life, self._has_begun = self._life, False
-        is_held = bit & ~self.allowed(wanted) or self._leads and self._leads.awaits_followers()
+        is_held = (
+            bit & ~self.allowed(wanted)
+            or MAY_MARK
+            and self._leads
+            and self._leads.awaits_followers()
+        )
         is_deferred = life.phase == REPLAYING or bool(life.lacking or is_held)
         if is_deferred and life.step >= self._step:
             self._deferred |= bit & ~self._mask
@@ -153,25 +159,27 @@ class Replay:
 
     def allowed(self, mask: int) -> int:
         """Those of the outputs that no lead time holds back."""
-        lead = self._lead(mask & ~self._life.primers)
+        lead = self._lead(mask & ~self._life.primers if MAY_MARK else mask)
         return mask & lead.allowed if lead else mask
 
     def prime(self) -> int:
         """Return the outputs of the present step, with the primers that it is owed now."""
         life, lead = self._life, self._lead(self._mask)
         life.owed_ms = lead.owed_ms if lead else 0
-        life.primers = lead.primers & ~self._mask if lead else 0
-        return self._mask | life.primers
+        if MAY_MARK:
+            life.primers = lead.primers & ~self._mask if lead else 0
+            return self._mask | life.primers
+        return self._mask
 
     def progress(self, passed_ms: int, left_ms: int, active: int) -> int:
         """How much of the time that has passed counts for the step, which had that much left."""
         life, leads, lead = self._life, self._leads, self._lead(self._mask)
         if leads:
             leads.pay(active, passed_ms)
-            if lead is not self._lead(self._mask):
+            if MAY_MARK and lead is not self._lead(self._mask):
                 life.pins &= ~life.primers
                 life.primers = 0
-            if lead and (lead.is_marked or self._is_marked):
+            if MAY_MARK and lead and (lead.is_marked or self._is_marked):
                 return 0
             if lead:
                 leads.owe(passed_ms)
@@ -180,7 +188,7 @@ class Replay:
                 life.lost_ms += passed_ms
                 if passed_ms >= left_ms or self._held_ms > 1000 * life.ahead_s:
                     fall_short(life, "a lead time shortened it: use repeat=True")
-        if passed_ms >= left_ms and self._skip_ms > 0 and life.phase == RUNNING:
+        if MAY_MARK and passed_ms >= left_ms and self._skip_ms > 0 and life.phase == RUNNING:
             life.phase = REPLAYING  # The booking reaches past this step, which was repeated.
         return passed_ms
 

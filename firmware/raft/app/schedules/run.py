@@ -32,6 +32,7 @@ from raft.app.schedules.life import (
     is_polled,
 )
 from raft.interpreter import (
+    MAY_MARK,
     MAY_PROVE,
     MAY_REST,
     MAY_RESUME,
@@ -171,7 +172,7 @@ class Run:
                 resting |= bit
             if (MAY_REST or MAY_PROVE) and len(output.owners) > 1:
                 shared |= bit
-        pins, primers = life.pins, life.primers
+        pins, primers = life.pins, life.primers if MAY_MARK else 0
         advance(life, event, wanted, active, resting, shared)
         if life.phase == ENDED:
             self._end(event[0] >= NO_PROOF)  # type: ignore[operator]
@@ -183,7 +184,7 @@ class Run:
         life, job = self.life, self.job
         for output in job.neighbours():
             bit = 1 << output.number
-            if MAY_RESUME and bit & (primers ^ life.primers):
+            if MAY_RESUME and MAY_MARK and bit & (primers ^ life.primers):
                 output.lend(job, bit & life.primers)
             if job in output.owners:
                 if bit & life.pins & ~pins:
