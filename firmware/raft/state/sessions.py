@@ -176,7 +176,7 @@ class Sessions:
         self._sessions[session] = _known(self.time, session, number, credential) + result
         return _DONE + result
 
-    def life(self, now, usual, many=MANY_SESSIONS):
+    def ttl_of(self, now, usual, many=MANY_SESSIONS):
         """For how many seconds sessions may live unused once another one is opened.
 
         usual: if there are fewer than `many`. Else as long as the one unused longest has been: that

@@ -132,7 +132,7 @@ class Board:
         self.rest_s = max(0, self.rest_s - 1)
         self.report(lives.SECOND)
         tally = 2, 1, life.counted_ms, life.lost_ms, life.judged_ms, int(life.is_short), 0
-        self.stored = life.wanted_s, padded((1, 1, *life.place), 64), padded(tally, 56)
+        self.stored = life.wanted_s, padded((1, 1, *life.step_place), 64), padded(tally, 56)
 
 
 def on_s(seconds, pin, step=None):

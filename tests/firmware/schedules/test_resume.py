@@ -146,7 +146,7 @@ def test_the_records_must_prove_half_of_a_step(
 
 def test_a_place_is_stored_only_after_the_tally(node, schedule):
     run = run_of(schedule)
-    run.life.place = 1, 1, 30000, 30000
+    run.life.step_place = 1, 1, 30000, 30000
     node.faults[b"_again/a"] = [FULL]
 
     node.finish(book(run))

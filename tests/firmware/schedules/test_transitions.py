@@ -4,7 +4,6 @@ import pytest
 
 from raft.app.job_control.control import runs
 from raft.app.schedules.transitions import announce, finish_run, report, start_run
-from tests.firmware.locks.bench import hold_value
 from tests.firmware.schedules.bench import leading, record_of, run_of
 
 
@@ -24,13 +23,12 @@ def test_a_run_starts_only_if_that_was_recorded_in_time(node, fault, is_cut):
     [
         ("done", False, False, "lock"),
         ("done", True, False, ""),
-        ("skipped", True, False, "lock series"),
-        ("failed", False, False, "pause series"),
-        ("cut", False, True, "lock pause series"),
+        ("skipped", True, False, "lock"),
+        ("failed", False, False, "pause"),
+        ("cut", False, True, "lock pause"),
     ],
 )
 def test_what_a_board_keeps_after_a_run(node, result, rotate, is_lost, kept):
-    node[b"_hold/a"] = hold_value(SERIES_S=99)
     schedule = leading(node, rotate=rotate)
     run = run_of(schedule, result=result, error=OSError() if result == "failed" else None)
     schedule.job.pause_s = 5
@@ -39,7 +37,7 @@ def test_what_a_board_keeps_after_a_run(node, result, rotate, is_lost, kept):
 
     node.finish(finish_run(schedule, run))
 
-    found = {"lock": schedule.is_leading, "pause": schedule.job.pause_s, "series": node.holds()}
+    found = {"lock": schedule.is_leading, "pause": schedule.job.pause_s}
     assert [name for name in found if found[name]] == kept.split()
     assert ("run_cut" in node.events) == (result == "cut")
 

@@ -29,7 +29,7 @@ def sessions_after_opening(solo: Solo, count: int, pause_s: int) -> int:
     node = solo.node
     for _ in range(count):
         now = node.sessions.time + pause_s
-        life = node.sessions.life(now, SESSION_S)
+        life = node.sessions.ttl_of(now, SESSION_S)
         node.core.propose(COMMAND, sessions.entry(now, sessions.OPEN, life))
         node._drive()
     return len(node.sessions._sessions)

@@ -335,7 +335,7 @@ def test_where_there_is_little_room_a_new_session_ends_the_one_unused_longest() 
     replica = Replica(life=60)
 
     def opens_one_of(most: int) -> int:
-        replica.life = replica.sessions.life(replica.now, 60, most // 2)
+        replica.life = replica.sessions.ttl_of(replica.now, 60, most // 2)
         return replica.open() if replica.life else 0
 
     opened = []

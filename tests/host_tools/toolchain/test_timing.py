@@ -199,3 +199,21 @@ def test_late_s_must_outlast_the_wait_for_the_server(project, late_s, has_chip, 
     notes = timing.notes(loaded, loaded.nodes[1], {1: app})
 
     assert ["above 300" in note for note in notes] == [True] * count
+
+
+@pytest.mark.parametrize(
+    "step, is_marked",
+    [
+        ("await run.sleep(5)", False),
+        ("await run.sleep(max(1, 2))", False),
+        ("await run.sleep(5, repeat=True)", True),
+        ("await run.sleep(5, True)", True),
+        ("await run.sleep(*step)", True),
+        ("nap = run.sleep; await nap(5, True)", True),
+    ],
+)
+def test_marks_are_linked_if_a_step_may_have_one(project, tmp_path, step, is_marked):
+    project(f"@node.schedule('a', every_s=9, resume=True)\nasync def water(run):\n    {step}")
+    app = compile_app(building.main_file("mine", tmp_path), True, "")
+
+    assert features.of(app.usage, app.firmware, everything=False).marks_steps == is_marked

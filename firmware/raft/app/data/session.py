@@ -39,7 +39,7 @@ async def renew(client: "Client", began: "Ticks") -> None:
 async def _submit(node: "DataNode", limit_ms: int) -> int:
     """Submit the request like any command. Returns the session, or 0 if none was opened in time."""
     sessions = node.sessions
-    life_s = sessions.life(sessions.time, node.service.session_s) or RETRIES_S
+    life_s = sessions.ttl_of(sessions.time, node.service.session_s) or RETRIES_S
     # Random numbers may repeat. The id tells boards apart, and the index tells their starts apart.
     number = (draw(1, MAX_NUMBER) + node.core.log.last) & 0xFFFFFF
     wanted = command(0, number << 8 | node.id, b"")

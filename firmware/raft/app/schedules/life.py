@@ -89,7 +89,7 @@ class Life:
     step = 0  # the number of the latest step
     trail = 0  # a checksum of the outputs of each step so far
     sleepers = 0  # the steps under way; several at once leave the run without a single place
-    place: tuple = ()
+    step_place: tuple = ()
     is_short = False  # whether the run is cut even if another board finishes it
     lost_ms = 0  # of its progress, which no record proves
     counted_ms = 0  # the progress up to which losses are counted
@@ -239,7 +239,7 @@ def _start_step(life: Life, length_ms: int, repeat: "bool | None", wanted: int) 
         if life.replay:
             length_ms = life.replay.start_step(length_ms, repeat, wanted)
         if life.phase == RUNNING:
-            life.place = life.step, life.trail, life.slept_ms + life.left_ms, length_ms
+            life.step_place = life.step, life.trail, life.slept_ms + life.left_ms, length_ms
 
 
 def _pass_time(life: Life, passed_ms: int, left_ms: int, end_ms: int, active: int) -> None:

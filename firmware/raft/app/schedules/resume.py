@@ -29,7 +29,7 @@ async def book(run: "Run") -> None:
     if life.replay:  # Otherwise each resumed run would have its own copy of this code.
         keep("raft.app.schedules.replay")
         keep("raft.app.schedules.leads")
-    place = life.place
+    place = life.step_place
     await store_tally(run)
     if place != run.stored_place and run.stored_tally:  # No run is resumed without its tally.
         if await job.try_put(PLACE_PREFIX + job.key, padded((1, run.number) + place, PLACE_SIZE)):

@@ -382,7 +382,7 @@ class Service:
                 return
         try:
             now = leading.cluster_time.now()
-            life = self._sessions.life(now, self.session_s) if data == OPEN else 1
+            life = self._sessions.ttl_of(now, self.session_s) if data == OPEN else 1
             if len(self.writes) >= MAX_WAITING or not life:
                 return self.reply(request, messages.BUSY)
             stamped = self._joined(entry(now, head, life, number), data)
