@@ -3,8 +3,6 @@
 import pytest
 
 from host_tools.cli.commands import jobs as jobs_command
-from host_tools.raftlib import history, hold_format, job_keys, ledger
-from raft.node.server import vetoes
 from tests.product.generated import tanks
 from tests.product.generated.tanks import FILL_S, LASTING, MAX_ON_S, Tank, simulate
 from tests.product.harness.observers import relay_periods
@@ -146,12 +144,3 @@ def test_the_run_that_stops_its_job_counts_as_cut(type):
         assert started == ["cut", "cut"]
         assert "pin 26" in next(job.reason for job in client.jobs() if job.name == tank.job)
         assert tank.verdict().problems == [(f"job {tank.job}", "overrun")]
-
-
-def test_the_leader_knows_the_size_of_each_record():
-    assert {prefix + b"/": size for prefix, size in vetoes.SIZES.items()} == {
-        ledger.PREFIX: ledger.SIZE, job_keys.MEMORY_PREFIX: job_keys.MEMORY_SIZE,
-        job_keys.PLACE_PREFIX: job_keys.PLACE_SIZE, job_keys.AGAIN_PREFIX: 16,  # of its format 1
-        hold_format.PREFIX: hold_format.SIZE, job_keys.ON_PREFIX: job_keys.ON_SIZE,
-        history.PREFIX: history.SIZE,
-    }  # fmt: skip

@@ -15,11 +15,14 @@ HOLD_PREFIX, HOLD_SIZE = b"_hold/", 60  # raft/app/locks/hold_format.py
 ON_PREFIX, ON_SIZE = b"_on/", 14  # board/app/limited.py
 REPAIR_PREFIX, REPAIR_SIZE = b"_proof/", 32  # board/app/failed_load.py
 
-# Each prefix with its smallest size
-JOB_KEYS = (
-    (RECORD_PREFIX, RECORD_SIZE), (MEMORY_PREFIX, MEMORY_SIZE), (PLACE_PREFIX, PLACE_SIZE),
-    (AGAIN_PREFIX, TAKEOVER_1_SIZE), (HISTORY_PREFIX, HISTORY_SIZE), (HOLD_PREFIX, HOLD_SIZE),
-    (ON_PREFIX, ON_SIZE), (REPAIR_PREFIX, REPAIR_SIZE),
-)  # fmt: skip
-# Every node tests each write against the prefixes, and one text takes far less heap than a tuple.
+# Every node tests each write against the prefixes, and one text takes far less heap than a table.
 JOB_PREFIXES = b"/_jobs/_last/_step/_again/_runs/_hold/_on/_proof/"
+
+
+def smallest_sizes() -> "dict[bytes, int]":
+    """By prefix. As a function, this leaves a board's heap with the code that calls it."""
+    return {
+        RECORD_PREFIX: RECORD_SIZE, MEMORY_PREFIX: MEMORY_SIZE, PLACE_PREFIX: PLACE_SIZE,
+        AGAIN_PREFIX: TAKEOVER_1_SIZE, HISTORY_PREFIX: HISTORY_SIZE, HOLD_PREFIX: HOLD_SIZE,
+        ON_PREFIX: ON_SIZE, REPAIR_PREFIX: REPAIR_SIZE,
+    }  # fmt: skip

@@ -24,7 +24,7 @@ from host_tools.raftlib import (
 # Those that the job's name follows directly
 JOB_PREFIXES = tuple(
     prefix
-    for prefix, _ in job_keys.JOB_KEYS
+    for prefix in job_keys.smallest_sizes()
     if prefix not in (job_keys.ON_PREFIX, job_keys.REPAIR_PREFIX)
 )
 

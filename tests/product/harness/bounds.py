@@ -156,7 +156,7 @@ def watch(board, node, fail, count):
     _follow(log, "slice", after_slice)
     _follow(log, "append", after_append)
     _follow(node.own_kv, "query", after_query)
-    _follow(node.sessions, "life", after_life)
+    _follow(node.sessions, "ttl_of", after_life)
     _follow(node.service, "_order", after_order)
 
 

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
         # A schedule reaches the node through its job, and uses these too.
         about: dict
         readings: list
+        proofs: tuple
         own_kv: KeyValue
         capacities: Capacities
 

@@ -24,7 +24,8 @@ async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record
     """Store the record that starts or resumes a run. Returns False if another write came first."""
     keep(__name__)  # Otherwise `announce` would load a second copy after the write.
     view, timing = schedule.view, schedule.timing
-    run = Run(schedule, record, (schedule.shared or schedule.job).taking)
+    taking = (schedule.shared or schedule.job).taking
+    run = Run(schedule, record, taking)  # type: ignore[arg-type]
     if MAY_RESUME and run.done_s:
         from raft.app.schedules.takeover import take_over
 

@@ -70,7 +70,7 @@ def _must_wait(node: "ServingNode", credential: int, under_way: int) -> bool:
     now = node.core.leading.cluster_time.now()  # type: ignore[union-attr, unused-ignore]
     if not SMALL_HEAP:
         return node.sessions.ended.is_full(now)
-    if credential:  # `Sessions.life` guards the table as a whole.
+    if credential:  # `Sessions.ttl_of` guards the table as a whole.
         for known in node.sessions._sessions.values():
             time, _, _, opener = struct.unpack_from(">IIIH", known)
             under_way += opener == credential and now - time < OWN_RETRIES_S

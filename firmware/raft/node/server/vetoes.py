@@ -5,7 +5,7 @@ import json
 from raft.limits import LAST_INDEX
 from raft.refusals import Refused
 from raft.state.counters import parse_lock
-from raft.state.job_keys import HISTORY_PREFIX, HOLD_PREFIX, JOB_KEYS
+from raft.state.job_keys import HISTORY_PREFIX, HOLD_PREFIX, smallest_sizes
 from raft.state.kv import ADD, CAS, MAX_KEY, is_expected, value_at
 from raft.state.machines import EXPIRING
 
@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from raft.node.server import ServingNode
 
 MAX_NUMBER = 999_000_000  # A fencing number has nine digits, and must be able to go on.
+SIZES = smallest_sizes()
 
 
 def check(node, payload, at: int) -> None:
@@ -32,7 +33,7 @@ def check(node, payload, at: int) -> None:
                 "that key is a lock, which a write would break: use another key, or control its "
                 "job with `raftctl jobs`; if no app has it any more, delete it and _hold/NAME"
             )
-    elif len(parts) > 1 and parts[0] + b"/" in dict(JOB_KEYS) and _is_lock(node, parts[-1]):
+    elif len(parts) > 1 and parts[0] + b"/" in SIZES and _is_lock(node, parts[-1]):
         if expires or command[0] == ADD or not _is_record(parts[0] + b"/", bytes(command[at:])):
             raise Refused("the boards keep a job's record at that key: use another key")
 
@@ -59,6 +60,6 @@ def _is_record(prefix: bytes, value: bytes) -> bool:
     """Each begins with the number of its format. All but the history are padded lists."""
     try:
         number = value[0] if prefix == HISTORY_PREFIX else json.loads(value)[0]
-        return len(value) >= dict(JOB_KEYS)[prefix] and 0 < number < 9
+        return len(value) >= SIZES[prefix] and 0 < number < 9
     except (LookupError, RuntimeError, TypeError, ValueError):
         return False
