@@ -3,8 +3,8 @@
 import pytest
 
 from host_tools.config.free_ports import free_port
-from tests.boards.board import several
-from tests.boards.page import PASSWORD, save_app_and_password
+from tests.boards.board import PROMPT, several
+from tests.boards.page import PASSWORD, released, save_app_and_password
 from tests.boards.several_boards import Desk
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.owner import APP, Owner
@@ -15,7 +15,8 @@ pytestmark = pytest.mark.slow
 
 
 def test_a_client_board_serves_the_page_and_the_view_shows_the_same(tmp_path):
-    with several(tmp_path, 2, "esp32") as (node, client), opened() as browser:
+    with several(tmp_path, 1) as (node,), released(tmp_path, 1) as client, opened() as browser:
+        client.until_printed(PROMPT)
         desk, owner, port = Desk(tmp_path, [node]), Owner(browser), free_port()
         desk.init()
         save_app_and_password(tmp_path, APP.format(name="note"))

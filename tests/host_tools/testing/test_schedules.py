@@ -137,7 +137,7 @@ def test_a_seed_lasts_until_the_first_run_has_ended(tmp_path):
 
 def test_runs_that_are_cut_without_a_fault_get_a_warning_with_the_reason(tmp_path):
     beside = "node.fan.on(); relay.off(); relay.on(); await run.sleep(2)"
-    app = pump(HOURLY, beside, output="min_off_s=5")
+    app = pump(HOURLY, beside, output="min_off_s=10")
     app = app.replace("@node.schedule", "node.fan = node.output(27, 'pump')\n@node.schedule", 1)
     summary = simulate(tmp_path, app, minutes=1, faults=False)
 

@@ -53,7 +53,7 @@ async def history_command(schedule: "Schedule", run: "Run | None") -> "Buffer | 
     value, before = command[-SIZE:], crc32(command)
     _note_missed(value, record.missed, times)
     if record.result in RESULTS[2:]:
-        _note_run(value[HEAD_BYTES:], record, run, times)
+        _note_run(value[HEAD_BYTES:], record, run, times, schedule.view.lock_problem)
     schedule.longest_s = _longest_s(value)
     if crc32(command) == before:
         return None
@@ -81,7 +81,9 @@ def _note_missed(value: memoryview, total: int, times: tuple) -> None:
         _put_first(entries, True, count, _MISSED, 0, times[0], times[1], 0, b"")
 
 
-def _note_run(entries: memoryview, record: "Record", run: "Run | None", times: tuple) -> None:
+def _note_run(
+    entries: memoryview, record: "Record", run: "Run | None", times: tuple, lock_problem: str
+) -> None:
     number, code, _, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, entries)
     is_new = number != record.number or code <= _MISSED
     for earlier in range(record.number - min(record.passed, COUNT) + 1, record.number * is_new):
@@ -92,7 +94,7 @@ def _note_run(entries: memoryview, record: "Record", run: "Run | None", times: t
             (run.seconds(), _reason(run, record)) if run else (0, record.remark.encode())
         )
     if run or is_new or code == _RUNNING:
-        reason = _lock_pause(record) or reason
+        reason = _lock_pause(record, lock_problem) or reason
         if reason and record.board and not run:
             seconds = ALL_DONE_S  # The length is unknown. Beside a reason, 0 would be believed.
     if is_new:
@@ -114,8 +116,11 @@ def _put_first(entries: memoryview, is_new: bool, *fields: "int | bytes") -> Non
     entries[:ENTRY_BYTES] = struct.pack(ENTRY, *fields)
 
 
-def _lock_pause(record: "Record") -> bytes:
-    is_cause = record.problem == "paused" and record.result in ("stopped", "skipped")
+def _lock_pause(record: "Record", lock_problem: str) -> bytes:
+    is_cause = "paused" in (record.problem, lock_problem) and record.result in (
+        "stopped",
+        "skipped",
+    )
     return b"its lock was paused" if is_cause else b""
 
 

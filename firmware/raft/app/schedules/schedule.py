@@ -176,13 +176,13 @@ class Schedule:
     async def _lead(self, value: "bytes | None") -> int:
         """Make one decision, and carry it out. Returns the ms until the next."""
         view, record = self.view, Record(value)
+        await self._prepare(record)
         # The last holder, or a command, may have stored a result that the history lacks.
         if record.is_stored and record.result != "running" and record.outcome() != self.reported:
             await self._report(record)
             if not self.reported:
                 return RETRY_MS
             self._tell_time()
-        await self._prepare(record)
         run, was_own = view.run, is_own(record, view)
         has_ended = run and run.result
         action = decide(record, view, self.timing)
