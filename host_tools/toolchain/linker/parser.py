@@ -132,6 +132,10 @@ class _Stripper(Transformer):
         taken = node.body if truth else node.orelse
         return [*effects, *(inner for inner in taken if not isinstance(inner, ast.Pass))]
 
+    def visit_Try(self, node: ast.Try) -> ast.AST | list[ast.stmt]:
+        self.generic_visit(node)
+        return node if node.handlers or node.finalbody else node.body
+
     def visit_IfExp(self, node: ast.IfExp) -> ast.AST:
         self.generic_visit(node)
         if isinstance(node.test, ast.Constant):

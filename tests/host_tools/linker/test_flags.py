@@ -26,6 +26,12 @@ def test_a_branch_that_can_not_be_taken_is_dropped(tmp_path, test):
     assert "dead" not in source and "alive" in source
 
 
+def test_a_try_whose_only_clause_is_dropped_leaves_its_body(tmp_path):
+    source = "try:\n    alive()\nfinally:\n    if OFF:\n        dead()\n"
+
+    assert folded(tmp_path, source) == "alive()"
+
+
 def expression(rng, depth):
     if not depth or rng.random() < 0.2:
         return rng.choice(["ON", "OFF", "seen(0)", "seen('')", "seen(1)", "seen(2)"])
