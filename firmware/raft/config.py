@@ -28,6 +28,7 @@ The node reads that file from its working directory.
 - app: `name` of an app in `apps/`; other keys become `node.settings`. Default: none.
 - clock: `zone` (raft/app/daytime/timetable.py) and `server` (host and port, for SNTP). Default:
   none. `start`: the node keeps the time from its start, and not only from the app's first use.
+- follows: the prefixes that a client board caches from its start. Default: none.
 - entry: the module that runs the app. Default: `apps.NAME`.
 - shared: what the board shares with the app: `wifi`, `rtc`, `files`, `timer`. Default: none.
 - source: identifies the app and its code, for the verdict (manual/protocol.md). Default: none.

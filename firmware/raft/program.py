@@ -16,6 +16,7 @@ from raft.interpreter import (
     IS_CLIENT,
     MAY_ADD_MACHINE,
     MAY_DECLARE,
+    MAY_OPEN_KEYS,
     MAY_PASS_PROOF,
     MAY_SHARE,
     MAY_USE_CLOCK,
@@ -106,6 +107,10 @@ class Node(Driver):
         self._guard = guard or Node.deployed_on
         self.runner = None
         self._waiting = []  # (name, function, args, whether it needs the copy): to be started then
+        if IS_CLIENT and MAY_OPEN_KEYS:
+            for prefix in config.get("follows", ()):  # The app may open these only later.
+                self.follow(prefix.encode())  # type: ignore[attr-defined, unused-ignore]
+                self._is_loading = True
         if MAY_USE_CLOCK and self.clock_config.get("start"):
             from raft.app.daytime.clock import clock_of
 

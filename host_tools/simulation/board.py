@@ -19,7 +19,7 @@ from host_tools.simulation.network import Network
 from host_tools.simulation.pins import Pins
 from host_tools.simulation.system import Files
 from host_tools.simulation.time_server import TimeServer
-from host_tools.toolchain.analysis import timing
+from host_tools.toolchain.analysis import opened_keys, timing
 from host_tools.toolchain.apps import app_folder
 from host_tools.virtual.habits import BEFORE_WRAP_MS
 from host_tools.virtual.hardware.chip import (
@@ -150,9 +150,8 @@ class Board:
             _copy_app(app.parent, root)
             self.app_module = f"apps.{app.stem}"
             config = {**config, "app": {**config.get("app", {}), "name": app.stem}}
-            config |= {"source": app_folder.source_id(app, None)} | timing.started_clock(
-                config, app
-            )
+            config |= {"source": app_folder.source_id(app, None)}
+            config |= timing.started_clock(config, app) | opened_keys.followed(config, app)
         if server := config.get("clock", {}).get("server"):
             self._time_server.listen(*server)
         self._deployments += 1

@@ -212,6 +212,28 @@ def test_a_dict_that_a_task_opens_is_not_empty_at_first(tmp_path: Path, id: int)
         assert said(project, id, "sees") == ["sees 1"]
 
 
+LATE_OPENERS = {
+    "run": "@node.schedule('a', every_s=5)\nasync def show(run):\n    look()" + RUN,
+    "main": "async def main():\n    asyncio.create_task(node.serve())\n"
+    "    while True:\n        await asyncio.sleep(5)\n        look()\nasyncio.run(main())",
+}
+
+
+@pytest.mark.parametrize("opener", LATE_OPENERS)
+def test_a_client_has_a_dict_before_its_app_opens_it(tmp_path: Path, opener: str) -> None:
+    look = "def look():\n    print('sees', node.dict('notes').local('text', 'nothing'))\n"
+    head = HEAD.partition("target =")[0] + "if node.id != 11:\n    node.run()\n"
+    with project_with(tmp_path, look + LATE_OPENERS[opener], has_client=True, head=head) as project:
+        project.set("notes/text", "stored")
+        project.boards[11].cut_power()
+        project.boards[11].lines.clear()
+        project.boards[11].restore_power()
+        project.run(30)
+
+        assert set(said(project, 11, "sees")) == {"sees stored"}
+        assert not said(project, 11, "NotCommitted")
+
+
 @pytest.mark.parametrize("id", [1, 11])
 def test_an_app_without_shared_data_does_not_wait(tmp_path: Path, id: int) -> None:
     program = "@node.task\nasync def show():\n    print('sees nothing')" + RUN

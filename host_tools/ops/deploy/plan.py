@@ -26,7 +26,7 @@ from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.ops.memory import board_plan, memory_advice
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import archive, building, symbols
-from host_tools.toolchain.analysis import timing, tls
+from host_tools.toolchain.analysis import opened_keys, timing, tls
 from host_tools.toolchain.analysis.description import Output
 from host_tools.toolchain.apps import app_folder, libraries
 from host_tools.toolchain.apps.usage import Need
@@ -130,7 +130,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         if app["name"]:
             main = building.main_file(app["name"], described.folder)
             config["source"] = app_folder.source_id(main, described.app)
-            config |= timing.started_clock(config, main)
+            config |= timing.started_clock(config, main) | opened_keys.followed(config, main)
         if made.shared:
             config["shared"] = list(made.shared)
     if "small_heap" in config["board"]:
