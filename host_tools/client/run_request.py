@@ -106,7 +106,12 @@ class _Request:
             if self._started() or self._was_paused:
                 break
             # A holder that has only just started takes a request for missed: it may be days old.
-            if found and not found.order_code() and found.result != schedules.RUNNING:
+            # After a skipped request, the run that was due starts in its place.
+            if (
+                found
+                and not found.order_code()
+                and found.result not in (schedules.RUNNING, "skipped")
+            ):
                 self._is_stopped = found.result == "stopped" and found.number > (self.number or 0)
                 if self._is_stopped:
                     break

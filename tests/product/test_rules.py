@@ -74,6 +74,18 @@ def test_a_requested_run_that_never_starts_gets_a_result(tmp_path, fault, result
         assert [run.result for run in call(pump, "job_history", "fill")] == [result]
 
 
+def test_a_request_that_meets_a_due_run_is_skipped_for_it(tmp_path):
+    with running(tmp_path, QUEUE, 1, date=SIX - 8) as pump:
+        pump.simulation.run(15)
+        board = pump.boards[0]
+        board.boot.loop.call_soon(board.node.beside, "test", board.node.job_control("fill").run)
+        pump.simulation.run(40)
+
+        assert started(pump) == ["drain", "fill", "dose"]
+        done, skipped = call(pump, "job_history", "fill")
+        assert (done.result, skipped.result) == ("done", "skipped") and "place" in skipped.reason
+
+
 def test_a_time_that_is_moved_behind_its_run_is_skipped_with_that_reason(tmp_path):
     program = watering("at=lambda: settings.local('at', '6:00')", 1)
     with running(tmp_path, program, 1, date=SIX - 8) as pump:

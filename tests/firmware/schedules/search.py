@@ -115,8 +115,6 @@ def judged(before, world, record, action):
     old = Record(before.value)
     is_new = action == START and record.number > old.number
     is_scheduled = is_new and not old.is_requested
-    if is_new and old.is_requested and is_daily(world):  # The request may have met a due time.
-        is_scheduled = record.memory[1] != record.number + record.missed
     if action == START:
         assert not before.run and before.is_ready, "a run starts beside another"
         assert not world.is_paused, "rule 6: a run starts in the owner's pause"
@@ -137,8 +135,8 @@ def judged(before, world, record, action):
         assert record.result != "running" and action != WAIT, "rule 6: a run outlasts a stop"
     results = record.number + record.missed - old.number - old.missed - (is_new > is_scheduled)
     if old.is_requested and not (record.is_requested or is_new):
-        assert results == 1, "rule 1: a request gets no result"
-        return world
+        assert results >= 1, "rule 1: a request gets no result"
+        return world._replace(owed=None) if results > 1 else world
     assert not is_new or record.number == old.number + 1, "rule 1: a start hides a result"
     if not (world.knows_time and is_daily(world)):
         return world

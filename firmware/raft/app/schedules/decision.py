@@ -48,6 +48,10 @@ def decide(record: "Record", view: "View", timing: "Timing") -> int:
         is_due = timing.catch_up(record, view, wait_ms, refusal, is_trusted)
     if record.number != number:
         return IDLE
+    if is_due and record.is_requested:
+        record.is_requested, record.remark = False, "a scheduled run has taken its place"
+        record.pass_over("skipped", 1)
+        return IDLE
     if not is_due and (refusal or not record.is_requested or record.wanted not in (0, view.board)):
         return IDLE
     if view.is_ready:
