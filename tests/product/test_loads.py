@@ -168,3 +168,12 @@ def test_a_short_step_waits_for_no_long_rest(tmp_path):
 
     assert [sum(lengths[25]), sum(lengths[26])] == pytest.approx([2, 10], abs=0.3)
     assert results == ["cut"]
+
+
+@pytest.mark.parametrize("seconds, result", [(20, "done"), (14, "cut")])
+def test_a_rest_beside_another_output_may_take_half_of_a_step(tmp_path, seconds, result):
+    rest = f"valve.on(); await run.sleep(0.5); pump.on(); await run.sleep({seconds})"
+
+    lengths, results = after(tmp_path, RESTS.format(rest=rest), 40)
+
+    assert sum(lengths[25]) == pytest.approx(2 + seconds - 7.5, abs=0.3) and results == [result]

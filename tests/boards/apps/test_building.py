@@ -80,7 +80,7 @@ def test_an_app_without_a_schedule_gets_no_code_for_one(build):
     other = build(BLINK + "import micropython\nmicropython.schedule(print, 1)\n")
 
     assert other.files["raft/program.mpy"] == plain.files["raft/program.mpy"]
-    assert not [path for path, data in plain.files.items() if re.search(b"[^/]_jobs/|sntp_", data)]
+    assert not [path for path, data in plain.files.items() if re.search(b"run_st|sntp_", data)]
 
 
 def test_a_scheduled_pump_needs_bluetooths_memory_and_runs_with_it(build, tmp_path):

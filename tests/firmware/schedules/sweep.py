@@ -167,7 +167,7 @@ def judge_alone(sequence, board):
         for pin in A, B:
             given_s, planned_s = on_s(board.seconds, pin, at), length_s * bool(mask & pin)
             assert given_s <= planned_s, "a pin is on for longer than its step"
-            assert given_s == planned_s or life.result != "done", "done, though a pin lacks time"
+            assert given_s == planned_s or board.harms or board.end, "a pin lacks time"
     if board.failed_at:
         second, mask = board.failed_at
         assert life.result == "failed" or board.end == "overrun", "a failed load passes"

@@ -10,8 +10,8 @@ How the rules for runs in manual/loads.md are kept:
    would have passed.
 3. A run books its progress ahead, and records its step with a checksum of the outputs so far.
    `replay.py` brings the function back there, and `leads.py` keeps account of the lead times.
-4. Whatever costs an output its time makes the run `cut` (`life.py`). `losses.py` judges what
-   takeovers have cost, and the run's tally carries that to the next board.
+4. Whatever may cost an output half of a step makes the run `cut` (`life.py`). `losses.py` judges
+   what takeovers have cost, and the run's tally carries that to the next board.
 5. A schedule takes a shared lock only if its record has waited longest. All boards read the same
    records, so no queue is stored.
 6. A board reads the holds after it has been granted a lock, and then each second.

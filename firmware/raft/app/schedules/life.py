@@ -11,8 +11,8 @@ and losses.py for a resumed run, and detour.py for a load that fails.
     RUNNING    its outputs may be on
     ENDED      all of its outputs are off; any phase may lead here, and none follows
 
-The result begins as `done`. Whatever costs an output its time makes it `cut`, and a `failed` run
-stays so. A run that loses its lock has no result here: the next holder resumes it or records a cut.
+The result begins as `done`. Whatever may cost an output half of a step makes it `cut`, and a
+`failed` run stays so. A run that loses its lock has no result here: the next holder resumes it or records a cut.
 
 A *mask* has a bit for each pin. A *step* is one call of `run.sleep`.
 """
@@ -51,6 +51,7 @@ POLL = 16  # passed_ms: it comes many times a second while `is_polled` says so
 SECOND = 17
 STOP = 18  # reason
 
+PAUSE_MS = 1000  # at most, between two events PASSED; the driver's ticks wrap
 LONG_MS = 10000  # of a step or a rest
 BOOKINGS = 5  # of the progress, in `ttl_s`
 TRAIL_PRIME = 16777213
@@ -68,6 +69,7 @@ class Life:
     result = "done"  # It is final once the run has ended and has no doubts.
     reason = ""  # for any other result, except an exception of the function
     pins = 0  # the mask of the outputs that should be on
+    length_ms = 0  # of the latest step
     left_ms = 0  # of the step that the last STEP or PASSED was about
 
     # The steps so far
@@ -233,6 +235,8 @@ def _plan_step(life: Life, length_ms: int, repeat: "bool | None", wanted: int) -
 
 def _start_step(life: Life, length_ms: int, repeat: "bool | None", wanted: int) -> None:
     life.left_ms = length_ms
+    if MAY_REST:
+        life.length_ms = length_ms
     if MAY_RESUME and life.ahead_s:
         life.step += 1
         life.trail = (31 * life.trail + wanted) % TRAIL_PRIME
@@ -258,8 +262,8 @@ def _go_on(life: Life, wanted: int, resting: int) -> None:
                 allow(life, wanted)
         if MAY_PROVE and life.detour:
             life.detour.steer(wanted, 0)
-        if MAY_REST:
-            _check_rests(life, resting)
+        if MAY_REST and 2 * (life.left_ms - PAUSE_MS) < life.length_ms:
+            _check_rests(life, resting)  # The rest may take over half of the step.
 
 
 def _check_rests(life: Life, resting: int) -> None:

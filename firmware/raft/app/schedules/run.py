@@ -18,6 +18,7 @@ from raft.app.schedules.life import (
     OFF,
     ON,
     PASSED,
+    PAUSE_MS,
     POLL,
     RAISED,
     RETURNED,
@@ -51,7 +52,6 @@ if TYPE_CHECKING:
     from raft.app.schedules.ledger import Record
     from raft.app.schedules.schedule import Schedule
 
-PAUSE_MS = 1000  # A step passes in such pauses, because the ticks wrap.
 POLL_MS = 50
 MAX_STOPS = 60  # seconds for the cleanup of a function that was stopped
 # A run may spend twice as long as the longest before it outside long sleeps, and that much more.
