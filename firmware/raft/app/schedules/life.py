@@ -12,7 +12,8 @@ and losses.py for a resumed run, and detour.py for a load that fails.
     ENDED      all of its outputs are off; any phase may lead here, and none follows
 
 The result begins as `done`. Whatever may cost an output half of a step makes it `cut`, and a
-`failed` run stays so. A run that loses its lock has no result here: the next holder resumes it or records a cut.
+`failed` run stays so. A run that loses its lock has no result here: the next holder resumes it or
+records a cut.
 
 A *mask* has a bit for each pin. A *step* is one call of `run.sleep`.
 """
