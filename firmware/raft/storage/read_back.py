@@ -51,8 +51,12 @@ class _Chunk:
         return self.data[2:]
 
 
-def read_back(store, sessions):
-    """A generator: each step restores one piece, and yields whether more follow."""
+def read_back(store, sessions, take=None):
+    """A generator: each step restores one piece, and yields whether more follow.
+
+    take: a function that gets the chunks in place of `sessions`. A second method of the name
+    `restore_chunk` would keep the first one resident.
+    """
     offset, size = 0, store.snapshot.size
     members = chunk = _Chunk(False)  # they come before the machine's chunks
     while True:
@@ -62,7 +66,9 @@ def read_back(store, sessions):
         while at < len(piece):
             at += chunk.take(piece[at:], position + at)
             if len(chunk.data) + chunk.outside == chunk.size():
-                if chunk is not members:
+                if take and chunk is not members:
+                    take(chunk.for_machine())
+                elif chunk is not members:
                     sessions.restore_chunk(chunk.for_machine())
                 chunk = _Chunk(store.blobs and sessions.machine.has_blobs)
         yield offset < size

@@ -17,6 +17,9 @@ CORE_LAYOUT = Layout(
         "raft.consensus.conf_change": {f"{_RECONFIGURATION}.propose": ONCE},
         "raft.consensus.conflicts": {
             "raft.consensus.forwarding:Forwarding.rescue": ONCE,
+            "raft.consensus.leader:Leading.handle_rejection": KEEP,
+            "raft.consensus.leader:Leading.track_members": ONCE,
+            "raft.storage.log:Log.conflict": KEEP,
             "raft.storage.log:Log.truncate": ONCE,
         },
         "raft.consensus.snapshot_in": {

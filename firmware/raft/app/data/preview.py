@@ -86,11 +86,10 @@ def _scanned(node: "DataNode", wanted: bytes, is_prefix: bool) -> dict:
 
 
 class _Scan:
-    """Follows some keys through snapshot and log. For `read_back`, it stands for the sessions."""
+    """Follows some keys through snapshot and log."""
 
     def __init__(self, node: "DataNode", wanted: bytes, is_prefix: bool) -> None:
         self.found: dict = {}
-        self.machine = node.sessions.machine
         self._node = node
         self._wanted = wanted
         self._is_prefix = is_prefix
@@ -107,7 +106,7 @@ class _Scan:
             return node.applied
         from raft.storage.read_back import read_back
 
-        pieces = read_back(node.store, self)
+        pieces = read_back(node.store, node.sessions, self._take_chunk)
         while node.store.snapshot.index and next(pieces):
             pass
         return node.store.snapshot.index
@@ -116,7 +115,7 @@ class _Scan:
         session, number = struct.unpack_from(">II", known, 4)
         self._newest[session] = number
 
-    def restore_chunk(self, chunk: "bytes | bytearray") -> None:
+    def _take_chunk(self, chunk: "bytes | bytearray") -> None:
         """Take a chunk of the snapshot (sessions.py and machines.py in state/ have the format)."""
         if self._is_in_sessions:
             self._is_in_sessions = len(chunk) > CLOCK_BYTES
