@@ -242,6 +242,21 @@ def test_an_app_without_shared_data_does_not_wait(tmp_path: Path, id: int) -> No
         assert restart_alone_and_blank(project, id) == {"sees nothing"}
 
 
+def test_a_client_whose_values_do_not_fit_runs_the_tasks_that_await_them(tmp_path: Path) -> None:
+    program = "@node.task\nasync def show():\n    print('sees', await notes.get('0'))" + RUN
+    with project_with(
+        tmp_path, program, has_client=True, check=False, board="esp32_psram"
+    ) as project:
+        for number in range(12):
+            project.set(f"notes/{number}", "x" * 900 if number else "stored")
+        project.boards[11].cut_power()
+        project.boards[11].lines.clear()
+        project.boards[11].restore_power()
+        project.run(30)
+
+        assert said(project, 11, "task=cache") and said(project, 11, "sees") == ["sees stored"]
+
+
 def test_the_verdict_names_a_client_whose_values_do_not_fit(tmp_path: Path) -> None:
     with project_with(tmp_path, READERS["task"], has_client=True, check=False) as project:
         project.boards[11].cut_power()

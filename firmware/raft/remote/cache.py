@@ -30,7 +30,7 @@ class Cache:
 
     changes: the latest ones, for the app's watches. turn: which of the nodes is watched.
     logs: rises whenever `index` is one of another log, because the cluster was wiped or recovered.
-    missing: the prefixes whose keys it has never had.
+    missing: the prefixes whose keys it has never had. is_overfull: whether they once didn't fit.
     current_at: by `uptime()`, when the keys were last known to be current; None: never.
     """
 
@@ -44,6 +44,7 @@ class Cache:
         self._connection = connection
         self._prefixes: list = []
         self.missing: list[bytes] = []
+        self.is_overfull = False
         self._common = b""
         self._turn = turn
         self._has_failed = False
@@ -92,6 +93,9 @@ class Cache:
             await self._connection.find(FIND_MS, True)
             while True:
                 await self._keep_current()
+        except RuntimeError:
+            self.is_overfull = True
+            raise
         finally:
             self._has_failed = True
             self.is_current = False  # it has only a part of the last changes

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
         store: KeyValue
         is_current: bool
         missing: list[bytes]
+        is_overfull: bool
 
     class DataNode(Protocol):
         id: int

@@ -21,13 +21,16 @@ WATCHES_MS = 50  # for the first calls of `on_change`, whose values a task may n
 def lacks_values(node: "DataNode", key: bytes = b"") -> bool:
     """Whether a local read could give the app a default in place of a stored value.
 
-    key: the one that is read, or its dict's prefix. Without it, any of the app's keys counts.
+    key: the one that is read, or its dict's prefix. Without it, any of the app's keys counts, but
+    none that a client's cache can't hold: the app may use those only by awaited calls.
     """
     if not node._needs_values:
         return False
     if IS_CLIENT:
-        missing = node.cache.missing if node.cache else ()
-        return any([not key or key.startswith(prefix) for prefix in missing])
+        cache = node.cache
+        if cache and key:
+            return any([key.startswith(prefix) for prefix in cache.missing])
+        return bool(cache and cache.missing and not cache.is_overfull)
     if node._started_with < MAX_NUMBER:
         return False
     if not (node.core and (_has_whole_log(node) or _is_current(node))):
@@ -48,7 +51,7 @@ def require_values(node: "DataNode", key: bytes) -> None:
     if (node.core or node.is_served) and lacks_values(node, key):
         error = outage("this board has no stored values yet: read them in a @node.task")
         # The runner awaits this, and then starts the task again without reporting a failure.
-        error.wait_for_values = lambda: _wait_for_values(node)  # type: ignore[attr-defined]
+        error.wait_for_values = lambda: _wait_for_values(node, key)  # type: ignore[attr-defined]
         raise error
 
 
@@ -60,10 +63,10 @@ async def start_tasks(node: "DataNode") -> None:
     node.release_tasks()
 
 
-async def _wait_for_values(node: "DataNode") -> None:
+async def _wait_for_values(node: "DataNode", key: bytes = b"") -> None:
     """This has no deadline, so the log and the status report it once it outlasts a usual start."""
     began_ms, fields = node.events.uptime(), {"app": "waiting"}
-    while lacks_values(node):
+    while lacks_values(node, key):
         is_long = node.events.uptime() - began_ms >= ALONE_MS
         if is_long and not any(["app" in facts for facts in node.facts]):
             node.facts.append(fields)
