@@ -79,12 +79,19 @@ class _Request:
     def send(self) -> None:
         for _ in range(CAS_ATTEMPTS):
             value, before = jobs.record_of(self._client, self._name)
+            # During the rest after an overrun, no holder has copied the stop to the record.
+            owner_s = (jobs.holds_of(self._client, self._name) or hold_format.NO_HOLDS)[
+                hold_format.OWNER_S
+            ]
+            if owner_s >= hold_format.STOPPED_S:
+                raise Refused(
+                    f"{self._name} can't start now, since it is stopped after two overruns: remove "
+                    "their cause, and then unpause it"
+                )
             try:
                 wanted = schedules.requesting(value, True, self._board, self._lock_paused_s())
             except ValueError as e:
                 remedy = "end the pause first" if self._is_paused(before) else "wait for its end"
-                if before.paused_s >= hold_format.STOPPED_S:
-                    remedy = "remove their cause, and then unpause it"
                 raise Refused(f"{self._name} can't start now, since {e}: {remedy}") from e
             self.number = before.number
             try:

@@ -3,6 +3,7 @@
 import pytest
 
 from host_tools.cli.commands import jobs as jobs_command
+from host_tools.client import Refused
 from tests.product.generated import tanks
 from tests.product.generated.tanks import FILL_S, LASTING, MAX_ON_S, Tank, simulate
 from tests.product.harness.observers import relay_periods
@@ -117,6 +118,19 @@ def test_raftctl_shows_a_first_overrun_and_clears_it(capsys):
         assert "a second overrun within 7d00h stops it" in capsys.readouterr().out
         assert sentence == "pump wasn't paused. Its overrun no longer counts."
         assert overrun_once(tank)
+
+
+@pytest.mark.slow
+def test_raftctl_names_the_overruns_that_have_stopped_a_schedule():
+    with Tank(1, "schedule", (1, 0)) as tank, tank.computer.client() as client:
+        tank.is_stuck = True
+        tank.start()
+        tank.run(300)
+
+        with pytest.raises(Refused, match="stopped after two overruns"):
+            client.run_job(tank.job)
+        assert client.job_history(tank.job)[0].reason == "two overruns have stopped the job"
+        assert "Two overruns of pin 26" in jobs_command._unpause(client, tank.job)[1]
 
 
 @pytest.mark.slow

@@ -156,9 +156,12 @@ def _stop_line(client: Client, name: str) -> str:
 
 
 def _unpause(client: Client, name: str) -> Report:
-    had_overrun = schedules.overrun_counts_s(holds_of(client, name))
+    holds = holds_of(client, name)
+    had_overrun = schedules.overrun_counts_s(holds)
     was_paused = client.unpause_job(name)
     sentence = f"The pause of {name} has ended." if was_paused else f"{name} wasn't paused."
+    if (pin := overrun_pin(holds)) is not None:
+        sentence += f" Two overruns of pin {pin} had stopped it."
     if had_overrun:
         sentence += " Its overrun no longer counts."
     return {"name": name, "was_paused": was_paused}, sentence

@@ -8,6 +8,7 @@ import struct
 from binascii import crc32
 
 from raft import requests
+from raft.app.locks.hold_format import STOPPED_S
 from raft.app.schedules.history import (
     COUNT,
     ENTRY,
@@ -94,7 +95,7 @@ def _note_run(
             (run.seconds(), _reason(run, record)) if run else (0, record.remark.encode())
         )
     if run or is_new or code == _RUNNING:
-        reason = _lock_pause(record, lock_problem) or reason
+        reason = _pause_reason(record, lock_problem) or reason
         if reason and record.board and not run:
             seconds = ALL_DONE_S  # The length is unknown. Beside a reason, 0 would be believed.
     if is_new:
@@ -116,7 +117,9 @@ def _put_first(entries: memoryview, is_new: bool, *fields: "int | bytes") -> Non
     entries[:ENTRY_BYTES] = struct.pack(ENTRY, *fields)
 
 
-def _lock_pause(record: "Record", lock_problem: str) -> bytes:
+def _pause_reason(record: "Record", lock_problem: str) -> bytes:
+    if record.result == "skipped" and record.paused_s >= STOPPED_S:
+        return b"two overruns have stopped the job"
     is_cause = "paused" in (record.problem, lock_problem) and record.result in (
         "stopped",
         "skipped",
