@@ -20,7 +20,7 @@ NAMESAKES: Namesakes = {
     "raft.app.data.custom:Machine.command": ("client", "lock_session"),
     "raft.app.job_control.controller:Control.pause": ("connection",),
     "raft.lock:Lock.disarm": ("super", "taking", "raft.app.locks.release:lock"),
-    "raft.lock:Lock.left_ms": ("former", "job_taking", "taking"),
+    "raft.lock:Lock.left_ms": ("former", "job_taking", "life", "taking"),
     "raft.app.data.shared:Counter.value": ("button", "pin", "reading", "raft.heap_gate:e"),
     "raft.app.data.shared:Dict.changes": ("cache", "cached", "node"),
     "raft.app.data.shared:Dict.keys": (NOT_AWAITED, "node", "seal"),

@@ -556,6 +556,8 @@ API = {
                 await asyncio.sleep(0.2)
                 print(up.value(), down.value())
             print("done")
+            while True:
+                await asyncio.sleep(60)
         node.run()
         """,
         """

@@ -67,7 +67,7 @@ def test_a_schedule_is_shown_changed_and_started_and_a_dead_node_is_a_problem(tm
         rig.until(lambda: dashboard.state("Holder") in map(str, rig.nodes.nodes))
         rig.until(lambda: f"node {holder} doesn't answer" in dashboard.state("Health"))
         rig.until_shown("Spare voters", "0")
-        rig.until_shown("Runs", "1")
+        rig.until_shown("Runs", "2")  # The request that was stopped counts too.
         configs = dashboard.sent("homeassistant/device/raft--demo--job--pump-20-231/config")
         assert "" not in configs
 

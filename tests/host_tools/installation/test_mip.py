@@ -51,7 +51,10 @@ def address(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[str]:
 
 def test_the_package_has_all_of_the_library() -> None:
     files = sorted(str(file.relative_to(FIRMWARE)) for file in FIRMWARE.glob("raft/**/*.py"))
-    assert json.loads(PACKAGE.read_text("utf-8"))["urls"] == [[file, file] for file in files]
+    # Only raftctl's boards use these, and the rest nearly fills a file system of 2 MB.
+    deployed = {f"raft/remote/{name}.py" for name in ("agent", "cache", "catalog", "driver")}
+    listed = [[file, file] for file in files if file not in deployed]
+    assert json.loads(PACKAGE.read_text("utf-8"))["urls"] == listed
 
 
 @pytest.mark.parametrize("interpreter", micropython.interpreters()[:1], ids=str)

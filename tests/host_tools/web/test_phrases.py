@@ -11,7 +11,7 @@ from tests.host_tools.web.browser import opened
 pytestmark = pytest.mark.slow
 
 # Calls that give a run its reason
-REASON = re.compile(r'(?:\.cut|\.fall_short|\.stop|shortfall =)[( ][^"\n]*"([^"\n]{12,})"')
+REASON = re.compile(r'(?:\bend\(life|fall_short\(|report\((?:END|STOP))[^"\n]*"([^"\n]{12,})"')
 PLAIN = "it was stopped on request", "the app has skipped it"
 
 

@@ -137,4 +137,4 @@ node.on_role(tell)
 node.leader_only(lead)
 node.task(work)
 node.task(obey)
-node.run()
+node.run(wait_for_values=False)  # It also takes orders without its peers.
