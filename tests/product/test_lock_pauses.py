@@ -57,7 +57,8 @@ def test_it_ends_running_waiting_and_requested_runs_of_a_board_that_is_off(tmp_p
         pump.simulation.run(35)
 
         results = {job.name: job.result for job in client.jobs() if job.is_schedule}
-        assert results == {"lawn": "stopped", "beds": "skipped", "herbs": None, "air": "running"}
+        ended = {"lawn": "stopped", "beds": "skipped", "herbs": "stopped"}
+        assert results == ended | {"air": "running"}
         assert client.run_job("beds")
 
 
