@@ -6,7 +6,7 @@ import machine
 
 from board.radio.health import measure_radio
 from raft.heap_gate import collected_heap
-from raft.interpreter import IS_CLIENT
+from raft.interpreter import IS_CLIENT, MAY_SHARE
 from raft.interpreter import NAME as INTERPRETER
 
 
@@ -26,6 +26,8 @@ def introduce(node, events, deployed, wifi, counts):
             from raft.node.report.task_fields import task_fields
 
             facts["failing"] = ",".join(task_fields(node).get("failing", ()))
+        if MAY_SHARE and runner and node._is_loading:
+            facts["loading"] = 1  # The code of the wait for the values is still in the heap.
         if "gone_back" in node.about:
             facts["gone_back"] = node.about["gone_back"]
         jobs = getattr(node, "known_jobs", None)  # a node without an app has none

@@ -32,7 +32,7 @@ class Heap(NamedTuple):
 
     radio: what the radio has left, if the heap has grown beyond its plan. during_trial: the code of
     the trial and of the update was still loaded, which takes about 5 KB. at_trial_end: only the
-    trial's was.
+    trial's was, or as much code for the app's wait for the stored values.
     """
 
     free: int
@@ -45,7 +45,7 @@ class Heap(NamedTuple):
     def of(cls, fields: Mapping[str, Any]) -> "Heap":
         """From a `board` event. Raises KeyError, ValueError."""
         radio = int(fields["idf_free"]) if "idf_taken" in fields else None
-        return cls(int(fields["heap"]), int(fields["room"]), radio)
+        return cls(int(fields["heap"]), int(fields["room"]), radio, False, "loading" in fields)
 
     @property
     def failure(self) -> str:

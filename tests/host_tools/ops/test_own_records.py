@@ -188,6 +188,7 @@ def test_a_refusal_names_the_largest_cost_first(counts, modules, first):
 
 
 def test_a_low_heap_is_reported_unless_a_trial_has_taken_it():
+    assert not Heap.of({"heap": "8200", "room": "2000", "loading": "1"}).warning(7000)
     assert "the heap is low: 8,200 bytes" in Heap(8200, 2000).warning(7000)
     assert not Heap(8200, 2000, during_trial=True).warning(7000)
 
