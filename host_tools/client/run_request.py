@@ -12,7 +12,7 @@ from host_tools.client.reports import schedules
 from host_tools.client.reports.schedules import Record
 from host_tools.client.transport import busy
 from host_tools.client.transport.pending import ClusterError, NotCommitted, Refused, Unknown
-from host_tools.raftlib import control, hold_format
+from host_tools.raftlib import control
 
 if TYPE_CHECKING:
     from host_tools.client.sync import Client
@@ -80,10 +80,7 @@ class _Request:
         for _ in range(CAS_ATTEMPTS):
             value, before = jobs.record_of(self._client, self._name)
             # During the rest after an overrun, no holder has copied the stop to the record.
-            owner_s = (jobs.holds_of(self._client, self._name) or hold_format.NO_HOLDS)[
-                hold_format.OWNER_S
-            ]
-            if owner_s >= hold_format.STOPPED_S:
+            if jobs.overrun_pin(jobs.holds_of(self._client, self._name)) is not None:
                 raise Refused(
                     f"{self._name} can't start now, since it is stopped after two overruns: remove "
                     "their cause, and then unpause it"

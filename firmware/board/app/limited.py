@@ -22,7 +22,6 @@ POLL_MS = 100
 SHARE_MS = 500
 WRITES, MIN_STEP_S, MAX_STEP_S = 16, 2, 60  # It is shared so often within `max_on_s`.
 IDLE_MS = 60000  # An app that leaves the output off for so long has ended the count.
-CARRIED = ", with the time before a takeover"  # raft/app/locks/backoff.py looks for this.
 
 
 class Limits:
@@ -84,8 +83,10 @@ class Limits:
                 (output.owners or [output.job])[0].overrun = [output]
             if left_ms <= 0:  # The load then rests until the lock has expired.
                 reason = "pin %d was on for longer than max_on_s" % output.number
-                is_carried = MAY_KEEP_LOCKS and own_left_ms > 0
-                output.taking.abandon(reason + CARRIED if is_carried else reason)
+                if MAY_KEEP_LOCKS and own_left_ms > 0:
+                    output.taking.is_excused = True
+                    reason += ", with the time before a takeover"
+                output.taking.abandon(reason)
         return left_ms
 
     def _on_ms(self) -> int:

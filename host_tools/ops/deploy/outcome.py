@@ -45,7 +45,9 @@ class Heap(NamedTuple):
     def of(cls, fields: Mapping[str, Any]) -> "Heap":
         """From a `board` event. Raises KeyError, ValueError."""
         radio = int(fields["idf_free"]) if "idf_taken" in fields else None
-        return cls(int(fields["heap"]), int(fields["room"]), radio, False, "loading" in fields)
+        return cls(
+            int(fields["heap"]), int(fields["room"]), radio, at_trial_end="loading" in fields
+        )
 
     @property
     def failure(self) -> str:

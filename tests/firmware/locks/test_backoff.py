@@ -50,7 +50,8 @@ def test_an_overrun_rests_the_lock_unless_a_schedule_had_borrowed_it(node, runs,
 def test_a_limit_that_a_former_holder_has_shortened_rests_the_lock_without_a_failure(node):
     job, node.loop.now_s = having(Job(node, b"a"), state="running"), 9
     taking = having(job.new_taking(4), state=HELD)
-    taking.abandon("pin 26" + backoff.CARRIED)
+    taking.is_excused = True
+    taking.abandon("pin 26")
 
     job.note_end(taking, LOST, None)
     node.run(1)

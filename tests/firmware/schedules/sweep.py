@@ -15,7 +15,8 @@ from types import SimpleNamespace
 
 from raft.app.schedules import life as lives
 from raft.app.schedules.detour import Load
-from raft.app.schedules.takeover import recall, start_replay
+from raft.app.schedules.replay import Replay
+from raft.app.schedules.takeover import recall
 from raft.state.padded import padded
 
 A, B = 1, 2
@@ -54,7 +55,8 @@ class Board:
         self.stored = done_s + TTL_S, None, None
         self.harms, self.end, self.failed_at = [], None, None
         if stored:
-            start_replay(self.life, recall(self.life, 1, *stored[1:]), OUTPUTS, [], True)
+            place = recall(self.life, 1, *stored[1:])
+            self.life.replay = Replay(self.life, place, OUTPUTS, [], True)
 
     def play(self, sequence):
         if self.life.phase == lives.STARTING:

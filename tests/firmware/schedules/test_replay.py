@@ -7,7 +7,7 @@ import pytest
 
 from raft.app.schedules import life as lives
 from raft.app.schedules.leads import Leads
-from raft.app.schedules.takeover import start_replay
+from raft.app.schedules.replay import Replay
 
 PINS = "abc"
 
@@ -34,7 +34,7 @@ class Resumed:
         for pins, *_ in steps[: index + 1]:
             trail = 31 * trail + mask_of(pins)
         place = 1, 1, index + 1, trail % lives.TRAIL_PRIME, length_ms, length_ms
-        start_replay(life, place, outputs, [], True)
+        life.replay = Replay(life, place, outputs, [], True)
         self._report(lives.BEGIN)
         for pins, seconds, repeat in steps:
             self.mask = mask_of(pins)

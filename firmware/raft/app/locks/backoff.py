@@ -25,9 +25,6 @@ REST_S = 50  # less than MAX_DECLINED_S, so that it fits between the tries of a 
 WELL_S, RESTED_S = 3600, 300
 MAX_BENCHED = 64  # turns of other boards
 POLL_MS = 500
-# This ends the reason of a limit that is no overrun. board/app/limited.py has a copy, since a
-# shared constant would stay in the heap of every app.
-CARRIED = ", with the time before a takeover"
 
 
 def note_failure(job, taking, error, has_declined: bool) -> None:
@@ -37,7 +34,7 @@ def note_failure(job, taking, error, has_declined: bool) -> None:
     pause_s = max(1, 2 * job.pause_s, min(2 * ran_s, FIRST_S))
     if not taking.has_failed and (ran_s >= WELL_S or ran_s - job.on_ms // 1000 >= RESTED_S):
         pause_s = 1
-    if taking.loss.endswith(CARRIED):
+    if taking.is_excused:
         job.start_over()  # A former holder has used up a part of `max_on_s`, which is no failure.
     else:
         job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))

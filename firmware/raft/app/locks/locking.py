@@ -73,6 +73,7 @@ class Taking:
     """
 
     is_abandoned = has_failed = _has_seen_other = False
+    is_excused = False  # whether an output has reached `max_on_s` only with a former holder's time
     loss = "the board stood still, or no leader answered"
 
     def __init__(self, node, key: bytes, ttl_s: int, observer=None) -> None:

@@ -26,7 +26,8 @@ OUTSIDE = "a resumed run waits outside run.sleep()"
 
 class Replay:
     """place: the one that the last board has stored (ledger.py). outputs: all of the board's, which
-    it only reads. loads: those that have lacked proof on earlier boards.
+    it only reads. loads: those that have lacked proof on earlier boards. has_outputs: whether the
+    run's lock guards any.
     """
 
     _leads: "Leads | None" = None  # Its code is loaded only once a step can be a lead time.

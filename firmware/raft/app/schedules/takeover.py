@@ -15,8 +15,6 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Sequence
 
-    from raft.app.schedules import GuardedOutput
-    from raft.app.schedules.detour import Load
     from raft.app.schedules.life import Life
     from raft.app.schedules.run import Run
 
@@ -29,7 +27,9 @@ async def take_over(run: "Run") -> None:
         await store_tally(run)  # If this fails, `book` repeats it.
     proofs = job.node.proofs if MAY_PROVE else ()
     loads = [one.load() for one in proofs if life.lacking >> one.output.number & 1]
-    start_replay(life, place, job.neighbours(), loads, bool(run.taking.observer.outputs))
+    from raft.app.schedules.replay import Replay
+
+    life.replay = Replay(life, place, job.neighbours(), loads, bool(run.taking.observer.outputs))
     keep("raft.app.schedules.replay")
 
 
@@ -59,16 +59,3 @@ def recall(
     life.lost_ms += max(0, life.slept_ms - proved_ms)
     life.counted_ms = life.slept_ms
     return place
-
-
-def start_replay(
-    life: "Life",
-    place: "Sequence[int]",
-    outputs: "Sequence[GuardedOutput]",
-    loads: "Sequence[Load]",
-    has_outputs: bool,
-) -> None:
-    """has_outputs: whether the run's lock guards any."""
-    from raft.app.schedules.replay import Replay
-
-    life.replay = Replay(life, place, outputs, loads, has_outputs)
