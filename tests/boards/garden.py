@@ -93,11 +93,8 @@ class TimedBoard(Board):
         self.longest_turn_ms = max(self.longest_turn_ms, self._turn_ms)
         super()._later(ms, *reply)
 
-    def _readable(self):
-        """Its event loop polls the sockets, or waits for them."""
-        if self._wanted:
-            self._turn_ms = 0
-        return super()._readable()
+    def _on_poll(self):
+        self._turn_ms = 0
 
     def _answer_other(self, what, number, most):
         assert what == TURN

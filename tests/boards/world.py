@@ -275,6 +275,7 @@ class Board:
                 return
             elif what == WAIT:
                 self._wanted = port
+                self._on_poll()
                 if most > self.world.timeline.now:
                     self._turn += 1
                     self._wake_at(most)
@@ -306,6 +307,9 @@ class Board:
                 self._reply()
             else:
                 self._answer_other(what, number, most)
+
+    def _on_poll(self) -> None:
+        """Its event loop is between two tasks."""
 
     def _answer_other(self, what: int, number: int, most: int) -> None:
         raise AssertionError(f"a board without a model of its radio (radio.py) asks for {what}")
