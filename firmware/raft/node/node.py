@@ -65,7 +65,8 @@ class Node(Lifecycle):
             if not (self.core.leading and self._keep_pace()):
                 self.service.receive(MAX_BURST)
                 self._drive()
-                if self._take_in(True):  # acknowledgements that came while the command was written
+                # Acknowledgements may have come meanwhile. After a slow request they get a turn.
+                if not self.service.unfinished and self._take_in(True):
                     self._drive()
             self._is_amid = False
 

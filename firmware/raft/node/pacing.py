@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from typing import Callable
 
 LATE_MS = 10  # by which a board is woken late that waits for a datagram: FreeRTOS's ticks
+IMPORT_MS = 10  # that a board needs at least to load a module
 # So long, or for so many turns of the event loop, a node stays awake: a few round trips to its
 # neighbours. Each turn takes a piece of heap, and so brings the next collection nearer.
 AWAKE_MS, AWAKE_TURNS = 25, 300
@@ -54,8 +55,8 @@ class Pacing(Wiring):
                     self._reap()
                 self._pass_tick()
                 self._is_amid = False
-            if self.service.unfinished and ticks_diff(ticks_ms(), begun) >= AWAKE_MS:
-                await sleep_ms(0)  # This turn is long enough, as when the tick has loaded code.
+            if self.service.unfinished and ticks_diff(ticks_ms(), begun) >= IMPORT_MS:
+                await sleep_ms(0)  # A request's step may need nearly all of a heartbeat by itself.
 
     def _pace_by_append(self, entries: int) -> None:
         """An APPEND with so many entries has arrived, and the core hasn't seen it yet."""
