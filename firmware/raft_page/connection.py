@@ -110,6 +110,8 @@ class Connection:
             except OSError as e:
                 if e.args[0] != EAGAIN or self._waited_ms >= SEND_MS:
                     raise
+                # The rest of a refused request lies in the memory for which this write waits.
+                self._available()
             self._waited_ms += POLL_MS * bool(data)
             await sleep_ms(POLL_MS * bool(data))
 

@@ -4,6 +4,7 @@ import asyncio
 import errno
 import gzip
 import importlib
+import select
 import socket
 import sys
 import threading
@@ -326,3 +327,19 @@ def test_a_request_that_is_evicted_before_its_reply_is_told_to_try_again(served,
 
     assert exchange(address, request(address, SET))[0] == 503
     assert not app.written
+
+
+def test_a_reply_does_not_wait_for_memory_that_its_unread_request_holds(monkeypatch):
+    board, browser = socket.socketpair()
+
+    def idf_heap_info(capabilities):
+        is_held = select.select([board], [], [], 0)[0]
+        return [(40_000, 12_000 if is_held else 14_400, 6_000, 0)]
+
+    monkeypatch.setattr(connection, "esp32", SimpleNamespace(idf_heap_info=idf_heap_info))
+    with board, browser:
+        browser.sendall(bytes(500))
+
+        asyncio.run(Connection(board).send(b"busy"))
+
+        assert browser.recv(9) == b"busy"
