@@ -24,7 +24,7 @@ import inspect
 from collections.abc import Container, Iterator
 from itertools import islice
 from pathlib import Path
-from types import ModuleType, TracebackType
+from types import FrameType, ModuleType, NoneType, TracebackType
 
 from host_tools.dry_run import stock
 from host_tools.dry_run.app_code import AppCode, Place, definition_of, is_library, path_of
@@ -44,6 +44,8 @@ WRAPPERS = [
 # These raise for what any board has stored, and not for their arguments.
 JOB_CONTROL = FIRMWARE / "raft/app/job_control/controller.py"
 SETTING = FIRMWARE / "raft/app/settings/setting.py"
+# The node's parameters that take a function, with the other types that each may get
+FUNCTIONS = {"function": (NoneType,), "measure": (NoneType,), "proof": (NoneType, int)}
 MAX_ITEMS = 1000  # of an operand, at any depth
 
 
@@ -86,6 +88,8 @@ class Certainty:
         if isinstance(error, AttributeError) and operation.name == "Attribute":
             return self._is_bad_attribute(error, place.path, *operation.operands[0])
         if self._is_refusal(error, below):
+            if _lacks_function(below[0].tb_frame):
+                return True
             if isinstance(error, ValueError) and not operation.operands:  # An earlier argument
                 return not self._is_silent
             return self._is_real(place.path, operation, by_value=isinstance(error, ValueError))
@@ -215,6 +219,12 @@ class Certainty:
 
 def _file(entry: TracebackType) -> Path:
     return Path(entry.tb_frame.f_code.co_filename)
+
+
+def _lacks_function(frame: FrameType) -> bool:
+    """Whether a call has got a value in place of a function. No other input would mend that."""
+    given = {name: frame.f_locals.get(name) for name in FUNCTIONS}
+    return not all(callable(one) or type(one) in FUNCTIONS[name] for name, one in given.items())
 
 
 def _has_own_signature(callee: object) -> bool:
