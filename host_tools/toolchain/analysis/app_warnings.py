@@ -1,7 +1,7 @@
 """The warnings about an app that hold on a board, in the simulator and on a desk alike."""
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
 from host_tools.toolchain.analysis import cpython_only
 from host_tools.toolchain.analysis.description import Call, Description
@@ -12,6 +12,10 @@ INVERTED = (
     "with safe=1, off() closes an active-low relay and on() opens it: use `active_low=True` in "
     "its place, with which on() means on; or write value(0) and value(1) if you mean the levels"
 )
+STOPS_OTHER = (
+    "a second overrun of this output stops its job, and so the output of {other} too, despite its "
+    "`stop_on_overrun=False`: pass that here too, or give this output a lock and a job of its own"
+)
 
 
 def find(app: Description, is_for_board: bool = True) -> list[str]:
@@ -19,12 +23,27 @@ def find(app: Description, is_for_board: bool = True) -> list[str]:
     inverted = [f"{call.place}: {INVERTED}" for call in _high(app) if _may_be_switched(app, call)]
     uses = cpython_only.find(app.trees) if is_for_board else []
     lacking = [f"{APPS}/{use.path}, line {use.number}: {use.advice}" for use in uses]
-    return [*dict.fromkeys(inverted), *lacking]
+    return [*dict.fromkeys(inverted), *_stopping(app), *lacking]
 
 
 def mistakes(app: Description) -> list[str]:
-    """Those of the warnings that are certain, and would switch a load the wrong way round."""
-    return [f"{call.place}: {INVERTED}" for call in _high(app) if _is_switched(app, call)]
+    """Those of the warnings that are certain, and would harm a load."""
+    inverted = [f"{call.place}: {INVERTED}" for call in _high(app) if _is_switched(app, call)]
+    # Of the schedules that share a lock, an overrun stops only the one that has switched it on.
+    locks = [call.get("lock") for call in app.node_calls("schedule")]
+    return [*inverted, *_stopping(app, [lock for lock in locks if locks.count(lock) > 1])]
+
+
+def _stopping(app: Description, skipped_locks: Container[object] = ()) -> list[str]:
+    """A line for each output whose overruns can stop one that must never be stopped."""
+    calls = [call for call in app.node_calls("output") if isinstance(call.get("lock"), str)]
+    vital = {call.get("lock"): call for call in calls if not call.get("stop_on_overrun", True)}
+    return [
+        f"{call.place}: {STOPS_OTHER.format(other=vital[lock].place)}"
+        for call in calls
+        if (lock := call.get("lock")) in vital and lock not in skipped_locks
+        if call.get("max_on_s") and call.get("stop_on_overrun", True) == 1
+    ]
 
 
 def _high(app: Description) -> list[Call]:

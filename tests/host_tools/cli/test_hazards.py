@@ -76,3 +76,34 @@ def test_a_mistake_that_the_source_shows_is_refused_unless_forced(tmp_path, app,
 )
 def test_a_sound_project_passes(tmp_path, app, more):
     assert not refusal(tmp_path, app, more)
+
+
+HEATER = 'heater = node.output(27, "%s", max_on_s=900, stop_on_overrun=False)'
+SHARING = """
+relay = node.output(26, "c", max_on_s=90)
+@node.schedule("a", every_s=600, lock="c")
+async def water(run): relay.off()
+@node.schedule("b", every_s=600, lock="c")
+async def heat(run): heater.off()
+"""
+
+
+def test_an_output_must_not_stop_the_job_of_one_that_has_to_go_on(tmp_path):
+    first, _ = refusal(tmp_path, HEATER % "a" + PUMP, "").splitlines()
+
+    assert first.startswith("apps/mine.py, line 6: ") and "apps/mine.py, line 5" in first
+    assert "`stop_on_overrun=False`" in first and "a job of its own" in first
+
+
+@pytest.mark.parametrize(
+    "app",
+    [
+        HEATER % "b" + PUMP,
+        HEATER % "a" + PUMP.replace("=90", "=90, stop_on_overrun=False"),
+        HEATER % "a" + PUMP.replace(", max_on_s=90", ""),
+        HEATER % "c" + SHARING,
+    ],
+    ids=["own lock", "both go on", "no limit", "own schedule"],
+)
+def test_outputs_pass_if_no_overrun_can_stop_the_other(tmp_path, app):
+    assert not refusal(tmp_path, app, "")
