@@ -30,6 +30,10 @@ STAND_IN = (
     "needs the other, as a heater needs its fan"
 )
 ADC = "pin {pin} is in ADC block 2, which reads 0 or fails beside Wi-Fi: {advice}"
+NO_PULL = (
+    "pin {pin} of the {chip} has no pull-{way} resistor, so this input may float: use another pin, "
+    "or fit a resistor and write `Pin({pin}, Pin.IN)`"
+)
 
 
 class Misuses:
@@ -69,9 +73,13 @@ class Misuses:
             text = STAND_IN.format(pin=output.number, other=twins[0].output.number)
             self._refuse(_caller(), text)
 
-    def _note_pin(self, pin: Any, mode: int = -1, *arguments: object, **named: object) -> None:
+    def _note_pin(self, pin: Any, mode: int = -1, pull: int = -1, **named: object) -> None:
         if mode in (pin.OUT, pin.OPEN_DRAIN):
             self._note_plain(pin.id)
+        if pin._lacks(pull) and (place := _caller()):  # The board may have an external one.
+            way = "up" if pull == pin.PULL_UP else "down"
+            text = NO_PULL.format(pin=pin.id, chip=self._chip.spec.title, way=way)
+            self._findings.add_warning(place, text)
 
     def _note_pwm(self, pwm: Any, *arguments: object, **named: object) -> None:
         self._note_plain(pwm._pin)

@@ -30,11 +30,19 @@ class Pin(Peripheral):
         if mode == self.OPEN_DRAIN:
             chip.open_drains.add(pin)
         if pull != -1 or mode == self.IN and str(pin) not in chip.circuit.used:
-            chip.circuit.used[str(pin)] = 0 if pull == self.PULL_DOWN else 1
+            # A pin without that resistor floats. It reads the other level, so that a test fails.
+            is_low = (pull == self.PULL_DOWN) != self._lacks(pull)
+            chip.circuit.used[str(pin)] = 0 if is_low else 1
         if mode == self.IN:
             chip.drive(pin, None)
         elif mode in (self.OUT, self.OPEN_DRAIN) or chip.level(pin) is not None:
             self._put_out(chip.latches.get(pin, 0))
+
+    def _lacks(self, pull: int) -> bool:
+        """Whether that is a resistor which the pin hasn't got."""
+        spec = self.chip.spec
+        lacking = {self.PULL_UP: spec.no_pull_up, self.PULL_DOWN: spec.no_pull_down}
+        return self.id in lacking.get(pull, ())
 
     def _put_out(self, level: int) -> None:
         self.chip.drive(self.id, None if level and self.id in self.chip.open_drains else level)

@@ -10,6 +10,7 @@ COMPUTER = "computer"  # a member that stands for no board, and refuses as littl
 # pins: those that `Pin` accepts. quad, octal: taken from those by that type of PSRAM. boot: their
 # levels at a reset decide how the chip starts. console: UART 0 and USB. wake: can end a deep
 # sleep. timers, uarts, i2cs, spis: their ids. mhz: clock rates. lacks: in `machine` and `esp32`.
+# no_pull_up, no_pull_down: without that resistor, by ESP-IDF's "GPIO & RTC GPIO".
 _XTENSA = {"timers": "0-3", "i2cs": "0-1", "spis": "1-2", "mhz": "20 40 80 160 240"}
 _RISC_V = {"timers": "0-1", "spis": "1", "mhz": "20 40 80 160"}
 _S = dict(_XTENSA, adc1="1-10", adc2="11-20", touch="1-14", wake="0-21", console="19-20 43-44")
@@ -19,11 +20,11 @@ TABLES = {
         _XTENSA, pins="0-23 25-27 32-39", input_only="34-39", flash="6-8 11", quad="16-17",
         boot="0 2 5 12 15", console="1 3", adc1="32-39", adc2="0 2 4 12-15 25-27", dac="25-26",
         touch="0 2 4 12-15 27 32-33", wake="0 2 4 12-15 25-27 32-39", uarts="0-2",
-        lacks="mcu_temperature",
+        lacks="mcu_temperature", no_pull_up="34-39", no_pull_down="34-39",
     ),
     "esp32s2": dict(
         _S, pins="0-21 33-46", input_only="46", boot="0 45-46", dac="17-18", uarts="0-1",
-        lacks="raw_temperature",
+        lacks="raw_temperature", no_pull_up="46",
     ),
     "esp32s3": dict(
         _S, pins="0-21 33-48", octal="33-37", boot="0 45-46", uarts="0-2",
@@ -63,6 +64,7 @@ class Spec:
         self.pins = tuple([pin for pin in row("pins") if pin not in self.psram])
         self.input_only, self.boot, self.console = row("input_only"), row("boot"), row("console")
         self.adc1, self.adc2, self.wake = row("adc1"), row("adc2"), row("wake")
+        self.no_pull_up, self.no_pull_down = row("no_pull_up"), row("no_pull_down")
         self.timers, self.mhz = row("timers"), row("mhz")
         self.buses = {"UART": row("uarts"), "I2C": row("i2cs"), "SPI": row("spis")}
         self.lacks = TABLES[name].get("lacks", "").split()

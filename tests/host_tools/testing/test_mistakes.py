@@ -225,3 +225,16 @@ def test_a_seed_replays_whatever_the_hash_seed(tmp_path, monkeypatch):
 
     assert traces["1"] == traces["2"] and "prints: {" in str(traces["1"])
     assert [outcome.has_faults for outcome in outcomes] == [True, False]
+
+
+@pytest.mark.slow
+def test_a_pull_resistor_that_the_chip_lacks_does_not_hold_its_input(tmp_path):
+    app = """
+    from machine import Pin
+    for pull in Pin.PULL_UP, Pin.PULL_DOWN:
+        print([Pin(number, Pin.IN, pull).value() for number in (33, 34, 39)])
+    """
+    with Project(projects.make(tmp_path, app, 1)) as project:
+        project.run(5)
+
+        assert projects.printed(project.boards[1].lines) == ["[1, 0, 0]", "[0, 1, 1]"]
