@@ -16,6 +16,7 @@ from pathlib import Path, PurePosixPath
 from types import ModuleType, SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
+from host_tools.simulation.micropython_loop import MicroPythonLoop
 from host_tools.simulation.network import Address, Socket
 from host_tools.virtual import habits, lwip
 from host_tools.virtual.dialect import ThreadSafeFlag
@@ -69,9 +70,10 @@ def stand_ins(boot: Boot) -> dict[str, Callable[[], Any]]:
 
 
 def _asyncio(boot: Boot) -> ModuleType:
-    loop = boot.loop
+    loop = MicroPythonLoop(boot)
     return module(
-        "asyncio", asyncio, run=boot.run, BaseEventLoop=type(loop), get_event_loop=lambda: loop,
+        "asyncio", asyncio, run=boot.run, BaseEventLoop=type(boot.loop),
+        get_event_loop=lambda runq_len=0, waitq_len=0: loop,
         sleep_ms=lambda ms: asyncio.sleep(ms / 1000), ThreadSafeFlag=ThreadSafeFlag,
         wait_for_ms=lambda awaited, ms: asyncio.wait_for(awaited, ms / 1000),
     )  # fmt: skip

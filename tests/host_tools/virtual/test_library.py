@@ -76,3 +76,33 @@ def test_in_the_simulator_only_the_users_own_broker_answers(tmp_path, has_fake):
         project.wait_for(lambda: project.leader)
 
         assert projects.printed(project.boards[1].lines) == ["fake" if has_fake else "118"]
+
+
+@pytest.mark.slow
+def test_in_the_simulator_an_app_may_drive_the_event_loop_itself(tmp_path):
+    app = """
+    async def count():
+        print(await node.counter("visits").add(wait=True))
+        loop.stop()
+        return "counted"
+
+    async def fail():
+        await asyncio.sleep(5)
+        raise KeyError("lost")
+
+    loop = asyncio.get_event_loop()
+    loop.set_exception_handler(lambda loop, context: print(repr(context["exception"])))
+    loop.create_task(fail())
+    loop.create_task(node.serve())
+    counting = loop.create_task(count())
+    loop.run_forever()
+    print(loop.run_until_complete(counting), loop.run_until_complete(asyncio.sleep(1)))
+    loop.close()
+    asyncio.new_event_loop().run_forever()
+    """
+    with Project(projects.make(tmp_path, app, 1), check=False) as project:
+        project.run(15)
+
+        assert projects.printed(project.boards[1].lines)[:2] == ["1", "counted None"]
+        assert project.boards[1].lines.count("KeyError('lost')") == 1
+        assert [finding.type for finding in project.findings] == ["traceback"]
