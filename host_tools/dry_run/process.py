@@ -36,6 +36,7 @@ class Outcome:
     recording: Recording = field(default_factory=Recording)
     mistakes: tuple[str, ...] = ()  # These would certainly show on a board.
     warnings: tuple[str, ...] = ()
+    failure: str = ""  # why the run has no result at all
 
 
 def run(cluster: Cluster, members: Iterable[Member]) -> dict[Member, Outcome]:
@@ -57,7 +58,7 @@ def run(cluster: Cluster, members: Iterable[Member]) -> dict[Member, Outcome]:
             outcome = pickle.load(replies)
         except (EOFError, pickle.UnpicklingError):
             name = cluster.app_of(group[0])["name"]
-            outcome = Outcome(warnings=(f"apps/{name}.py: its dry run {problem}, {UNCHECKED}",))
+            outcome = Outcome(failure=f"apps/{name}.py: its dry run {problem}, {UNCHECKED}")
         outcomes |= dict.fromkeys(group, outcome)
     return outcomes
 

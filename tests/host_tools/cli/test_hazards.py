@@ -1,5 +1,7 @@
 """What `deploy` refuses because a load would do the wrong thing, and the line that mends it."""
 
+import sys
+
 import pytest
 
 from host_tools import dry_run
@@ -28,8 +30,8 @@ METER += "litres = 0\ndef count(pin):\n    global litres\n    litres += 1\n"
 LOW = PUMP.replace("max_on_s=90", 'active_low=node.settings["low"]')
 
 
-def refusal(folder, app, more, force=False):
-    path = projects.make(folder, app, 3) / "cluster.toml"
+def refusal(folder, app, more, force=False, **files):
+    path = projects.make(folder, app, 3, **files) / "cluster.toml"
     is_option, start = not more.startswith("[["), "[app]\n"
     text = path.read_text()
     path.write_text(text.replace(start, start + more) if is_option else text + more)
@@ -107,3 +109,29 @@ def test_an_output_must_not_stop_the_job_of_one_that_has_to_go_on(tmp_path):
 )
 def test_outputs_pass_if_no_overrun_can_stop_the_other(tmp_path, app):
     assert not refusal(tmp_path, app, "")
+
+
+@pytest.mark.parametrize(
+    "app, words",
+    [
+        pytest.param(
+            'print(f"{"on" if node.id else "off"}")', "other kind of quotes",
+            marks=pytest.mark.skipif(sys.version_info >= (3, 12), reason="it compiles that"),
+        ),
+        ("def pause(): await asyncio.sleep(1)", "apps/mine.py, line 5: Python 3."),
+        ("def later(): import driver", "apps/lib/driver.py, line 1: Python 3."),
+        ("import crash", "its dry run took too much"),
+    ],
+)  # fmt: skip
+def test_an_app_that_can_not_be_tried_is_refused_unless_forced(tmp_path, app, words):
+    files = {
+        "apps__lib__driver": "def pause(): await later",
+        "desk__crash": "import timeit\ntimeit.timeit('_exit(9)', 'from os import _exit')",
+    }
+
+    assert words in refusal(tmp_path, app, "", **files)
+    assert not refusal(tmp_path, app, "", force=True, **files)
+
+
+def test_what_micropython_can_not_compile_either_is_left_to_the_build(tmp_path):
+    assert not refusal(tmp_path, "this is not Python at all", "")

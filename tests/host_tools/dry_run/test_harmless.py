@@ -59,7 +59,8 @@ def test_an_app_that_never_ends_is_left_unchecked(tmp_path, app):
     outcome = outcomes(tmp_path, [app])[app]
 
     assert not outcome.mistakes
-    assert ["only its sources were checked" in one for one in outcome.warnings] == [True]
+    said = filter(None, [*outcome.warnings, outcome.failure])
+    assert ["only its sources were checked" in one for one in said] == [True]
 
 
 def test_an_app_that_stops_after_the_time_limit_gets_one_warning(tmp_path):
@@ -77,7 +78,7 @@ def test_a_dry_run_that_is_blocked_ends(tmp_path):
 
     outcome = outcomes(tmp_path, ["import wait"], desk__wait=wait)["import wait"]
 
-    assert ["too much time" in one for one in outcome.warnings] == [True]
+    assert "too much time" in outcome.failure
 
 
 def test_no_app_of_the_manual_is_refused(tmp_path):
@@ -91,6 +92,7 @@ def test_no_app_of_the_manual_is_refused(tmp_path):
 
     assert len(apps) > 5
     assert not [line for outcome in found for line in outcome.mistakes + outcome.warnings]
+    assert not any(outcome.failure for outcome in found)
 
 
 @pytest.mark.parametrize("name", sorted(file.stem for file in FIRMWARE.glob("apps/[!_]*.py")))
@@ -114,4 +116,4 @@ def test_no_program_of_the_corpus_is_refused(tmp_path, name):
 
     (outcome,) = apps.record(described, dry_run.run)[1]
 
-    assert not outcome.mistakes and not any("dry run failed" in one for one in outcome.warnings)
+    assert not outcome.mistakes and "dry run failed" not in outcome.failure

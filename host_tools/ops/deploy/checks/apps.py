@@ -14,7 +14,7 @@ from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
-from host_tools.ops.deploy.checks import hazards, key_warnings, new_jobs
+from host_tools.ops.deploy.checks import hazards, key_warnings, new_jobs, unreadable
 from host_tools.ops.deploy.checks import settings as stored_settings
 from host_tools.ops.memory import board_plan, memory_advice
 from host_tools.toolchain import building
@@ -156,7 +156,8 @@ def record(described: Cluster, dry_run: DryRun) -> tuple[Cluster, list["Outcome"
 def try_out(described: Cluster, dry_run: DryRun, force: bool) -> tuple[Cluster, list[str]]:
     """As `record`, but with the warnings of the dry runs.
 
-    Raises Refused for a certain mistake, and ClusterFileError for the time zone.
+    Raises Refused for a certain mistake or an app that couldn't be tried, and ClusterFileError for
+    the time zone.
     """
     described.clock.require_rule()
     described, outcomes = record(described, dry_run)
@@ -169,6 +170,10 @@ def try_out(described: Cluster, dry_run: DryRun, force: bool) -> tuple[Cluster, 
         errors += timing.errors(described, apps)
         errors += hazards.errors(described, apps)
         errors += key_warnings.errors(described, _keys(described), apps.values())
+        # MicroPython has compiled the apps by now, so nothing else would report these.
+        for name in dict.fromkeys(app.settings["name"] for app in apps.values()):
+            mistakes += unreadable.mistakes(building.main_file(name, described.folder))
+        mistakes += [outcome.failure for outcome in outcomes if outcome.failure]
     mistakes = [*dict.fromkeys(mistakes)]
     errors += [*mistakes, REFUSED] if mistakes and not force else []
     if errors:
