@@ -12,6 +12,7 @@ from click.testing import CliRunner
 from host_tools.cli.group import main
 from host_tools.config import cluster
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
+from host_tools.testing import Project
 from tests.boards import deployed
 from tests.support.project import projects
 from tests.support.project.projects import NAIVE_PUMP
@@ -161,7 +162,7 @@ def test_bad_input_is_refused(words, message):
 @pytest.mark.slow
 def test_the_manuals_test_passes_for_the_starter_with_the_manuals_wiring(tmp_path):
     page = (MANUAL_FOLDER / "desk.md").read_text("utf-8")
-    *tests, wiring = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    *tests, wiring, _ = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     raftctl("init", "--desk", "--starter")
     (tmp_path / "desk").mkdir()
     (tmp_path / "desk" / "wiring.py").write_text(wiring)
@@ -171,3 +172,20 @@ def test_the_manuals_test_passes_for_the_starter_with_the_manuals_wiring(tmp_pat
     first, second = [names[name] for name in names if name.startswith("test_")]
     first()
     second()
+
+
+@pytest.mark.slow
+def test_the_manuals_test_feeds_a_uart(tmp_path):
+    page = (MANUAL_FOLDER / "desk.md").read_text("utf-8")
+    app = """
+    @node.task
+    async def acknowledge():
+        uart = machine.UART(2)
+        while await asyncio.StreamReader(uart).readline() == b"1234 Wh\\n":
+            uart.write("OK\\n")
+    """
+    projects.make(tmp_path, app)
+    names = {"Project": Project}
+    exec(re.findall(r"```python\n(.*?)```", page, re.DOTALL)[-1], names)
+
+    names["test_a_reading_of_the_meter_is_acknowledged"]()
