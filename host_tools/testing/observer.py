@@ -64,7 +64,8 @@ class Observer:
 
     apps: the file of each board's. on_line: gets each line that a board prints, and its id.
     warnings: by subject, what may be a mistake. overruns: by lock, the first one of `max_on_s`.
-    lost_locks: by lock, the first time that a board couldn't keep it.
+    lost_locks: by lock, the first time that a board couldn't keep it. job_functions: the name of
+    each, by where it starts.
     """
 
     def __init__(
@@ -81,6 +82,7 @@ class Observer:
         self.warnings: dict[str, str] = {}
         self.overruns: dict[str, Finding] = {}
         self.lost_locks: dict[str, Finding] = {}
+        self.job_functions: dict[Place, str] = {}
         self.sources = Sources(app for app in apps.values() if app)
         self._failed_tasks: dict[str, tuple[Any, Finding]] = {}  # that nothing awaited, by subject
         self._simulation = simulation
@@ -276,7 +278,9 @@ class Observer:
         name = printable(getattr(function, "__name__", "task")) + "()"
         job = self.jobs.setdefault(lock or name, Job(name, ttl_s))
         job.boards.add(boot.board.id)
-        job.has_loop |= hasattr(function, "__code__") and TURN in function.__code__.co_names
+        if code := getattr(function, "__code__", None):
+            job.has_loop |= TURN in code.co_names
+            self.job_functions[code.co_filename, code.co_firstlineno] = name
 
         def note(text: str) -> None:
             if not boot.loop.is_closed():

@@ -20,6 +20,8 @@ def undriven(summary: Summary) -> list[Output]:
 
 
 def lines(summary: Summary) -> Iterator[str]:
+    untried = summary.untried()
+    yield from (f"warning: {text}" for text in untried)
     yield from _table(summary)
     yield from _runs_table(summary)
     if summary.inputs:
@@ -31,12 +33,6 @@ def lines(summary: Summary) -> Iterator[str]:
         f"Simulated {duration(round(1000 * summary.seconds))} with {summary.faults} faults"
         + (f", and checked {', '.join(checked)}." if checked else ".")
     )
-    for pin, level in undriven(summary):
-        when = " under faults" * any(run.get((pin, level), Usage()).starts for run in summary.calm)
-        yield (
-            f"No board drove pin {pin} to {level}{when}, so no overlap could show: turn the app on "
-            "with --set or desk/wiring.py, or raise --minutes."
-        )
     yield from (f"warning: {text}" for text in summary.warnings())
     for finding, seeds in summary.findings.values():
         is_extra = summary.has_faults and finding.subject in summary.only_calm
@@ -44,7 +40,9 @@ def lines(summary: Summary) -> Iterator[str]:
         yield f"{finding.type}: {finding.subject}, in {where}"
     if summary.findings:
         return
-    if not summary.have_outputs_moved:
+    if untried:
+        yield "No findings, but not everything was tried: read the first warnings."
+    elif not summary.have_outputs_moved:
         yield "Nothing found, but no output of the app ever moved."
     else:
         yield "No findings, but read the warnings." if summary.warnings() else "Nothing found."
@@ -57,7 +55,7 @@ def as_json(summary: Summary, findings: object) -> dict[str, Any]:
         "faults": summary.faults,
         "findings": findings,
         "undriven": [{"pin": pin, "level": level} for pin, level in undriven(summary)],
-        "warnings": summary.warnings(),
+        "warnings": summary.untried() + summary.warnings(),
         "inputs": sorted(summary.inputs),
         "outputs": [
             {"pin": pin, "level": level, "no_faults": _ranges(calm), "faults": _ranges(faulty)}

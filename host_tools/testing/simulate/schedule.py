@@ -52,10 +52,11 @@ class Options:
 
 @dataclass(frozen=True)
 class Outcome:
-    """driven: whether any board has driven it, for each named or guarded (pin, level).
+    """driven: whether it was on for any time, for each named or guarded (pin, level).
 
     warnings: by subject. inputs: those that were moved. coverage: whether each statement has run.
-    runs: by schedule, how many had each result.
+    runs: by schedule, how many had each result. actions: see `Sources.actions`; by the name of
+    each job's function.
     """
 
     seed: int
@@ -70,6 +71,7 @@ class Outcome:
     have_outputs_moved: bool
     inputs: set[str]
     coverage: dict[Place, bool]
+    actions: dict[str, list[Place]]
     runs: dict[str, Counter[str]]
     varies_settings: bool
 
@@ -114,6 +116,7 @@ class Run:
                 observer.warn(finding.subject, finding.message)  # the limit is there for such cases
             else:
                 observer.report(finding)
+        usage = outputs.usage()
         note = f" (with {self._varied})" if self._varied else ""
         return Outcome(
             seed=self._seed,
@@ -122,13 +125,17 @@ class Run:
             faults=self._schedule.faults + inputs.sensor_faults,
             findings=[replace(one, message=one.message + note) for one in project.findings],
             jobs=sorted(job.name for job in observer.jobs.values()),
-            driven={pin: bool(observer.periods(*pin)) for pin in outputs.loads()},
+            driven={pin: usage[pin].on_s > 0 for pin in outputs.loads()},
             warnings=observer.warnings,
-            usage=outputs.usage(),
+            usage=usage,
             have_outputs_moved=outputs.have_moved(),
             inputs=inputs.moved,
             varies_settings=bool(self._varied),
             coverage=observer.sources.coverage(),
+            actions={
+                name: observer.sources.actions(start)
+                for start, name in observer.job_functions.items()
+            },
             runs={
                 name: Counter(run.result for run in project._runs.listed if run.name == name)
                 for name in project._runs.schedules

@@ -7,9 +7,11 @@ from dataclasses import dataclass, field
 from host_tools.testing.findings import Finding
 from host_tools.testing.simulate.outputs import Output, Usage
 from host_tools.testing.simulate.schedule import Outcome
-from host_tools.testing.sources import Place
+from host_tools.testing.sources import Place, shown
 
 LONGER_S = 10  # beyond twice its usual time, for which faults may keep a load on
+TRY_MORE = "turn the app on with --set or desk/wiring.py, or raise --minutes"
+SWITCHED_OFF = "it goes off at once, as when its job or run ends: wait after on()"
 
 
 @dataclass
@@ -33,6 +35,7 @@ class Summary:
     faulty: list[dict[Output, Usage]] = field(default_factory=list)
     inputs: set[str] = field(default_factory=set)
     coverage: dict[Place, bool] = field(default_factory=dict)
+    actions: dict[str, list[Place]] = field(default_factory=dict)
     runs: dict[str, dict[bool, Counter[str]]] = field(default_factory=dict)
     have_outputs_moved: bool = False
     varies_settings: bool = False
@@ -46,6 +49,7 @@ class Summary:
         self.faults += outcome.faults
         self.jobs.update(outcome.jobs)
         self.inputs.update(outcome.inputs)
+        self.actions |= outcome.actions
         self.have_outputs_moved |= outcome.have_outputs_moved
         self.varies_settings |= outcome.varies_settings
         self._warnings = outcome.warnings | self._warnings
@@ -68,6 +72,21 @@ class Summary:
         for one in sorted({one for run in self.calm + self.faulty for one in run}):
             calm = [run.get(one, Usage()) for run in self.calm]
             yield one, calm, [run.get(one, Usage()) for run in self.faulty]
+
+    def untried(self) -> list[str]:
+        """The outputs and jobs of which the absence of findings proves nothing."""
+        texts = []
+        for (pin, level), calm, faulty in self.outputs():
+            if not self.driven.get((pin, level), any(usage.on_s for usage in calm + faulty)):
+                when = " under faults" * any(usage.on_s for usage in calm)
+                is_brief = not when and any(usage.starts for usage in calm + faulty)
+                remedy = SWITCHED_OFF if is_brief else TRY_MORE
+                texts.append(f"pin {pin} was never on (at {level}){when}: {remedy}")
+        for name, actions in sorted(self.actions.items()):
+            left = [place for place in actions if not self.coverage.get(place, True)]
+            if left and 2 * len(left) >= len(actions):
+                texts.append(f"the main branch of {name} never ran ({shown(left[0])}): {TRY_MORE}")
+        return texts
 
     def warnings(self) -> list[str]:
         """What may be a mistake, or may be meant."""

@@ -238,3 +238,46 @@ def test_a_pull_resistor_that_the_chip_lacks_does_not_hold_its_input(tmp_path):
         project.run(5)
 
         assert projects.printed(project.boards[1].lines) == ["[1, 0, 0]", "[0, 1, 1]"]
+
+
+LAMP = """
+relay = node.output(26, "lamp", max_on_s=600)
+@node.schedule("lamp", every_s=20)
+async def light(run):
+    %s
+"""
+LOOP = "while True:\n    %s\n    await asyncio.sleep(1)"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "app, first",
+    [
+        (LAMP % "await run.sleep(2); relay.on()", "pin 26 was never on (at 1): it goes off"),
+        (LAMP % "relay.off()", "pin 26 was never on (at 1): turn the app on"),
+        ("machine.Pin(5, machine.Pin.OUT, value=0)", "pin 5 was never on"),
+        (
+            task(LOOP % "if state.local('on'):\n        await state.set('a', 1)", "leader_only"),
+            "the main branch of work() never ran (apps/mine.py:15)",
+        ),
+    ],
+    ids=["last step", "never", "plain pin", "branch"],
+)
+def test_what_was_not_tried_is_said_first(tmp_path, app, first):
+    lines = [*report.lines(simulate(tmp_path, app))]
+
+    assert lines[0].startswith(f"warning: {first}") and "not everything was tried" in lines[-1]
+
+
+@pytest.mark.slow
+def test_a_job_was_tried_even_if_its_exceptional_branches_were_not(tmp_path):
+    body = """if not node.id:
+        print("no id")
+        run.skip("no id")
+    try:
+        relay.on()
+        await run.sleep(2)
+    except OSError:
+        relay.off()"""
+
+    assert [*report.lines(simulate(tmp_path, LAMP % body))][-1] == "Nothing found."

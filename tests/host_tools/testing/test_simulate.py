@@ -129,7 +129,7 @@ def test_a_pin_that_is_never_driven_proves_nothing(tmp_path):
     """
     projects.make(tmp_path, app)
 
-    assert "No board drove pin 1 to 0" in raftctl(*SHORT, "1", "--pin", "1=0", status=1)
+    assert "pin 1 was never on (at 0)" in raftctl(*SHORT, "1", "--pin", "1=0", status=1)
     raftctl(*SHORT, "1", "--pin", "1=0", "--set", "settings/on=0")
 
 
