@@ -3,6 +3,7 @@
 import ast
 import asyncio
 import difflib
+import os
 import sys
 from typing import Any
 
@@ -10,7 +11,7 @@ from host_tools.dry_run.app_code import AppCode, Place, callers, definition_of, 
 from host_tools.dry_run.certainty import Certainty, entries
 from host_tools.dry_run.names import Names
 from host_tools.dry_run.objects import Objects
-from host_tools.dry_run.process import UNCHECKED
+from host_tools.dry_run.process import UNCHECKED, without_paths
 from host_tools.dry_run.slips import Slips
 from host_tools.dry_run.surroundings import Reliance, Surroundings
 from host_tools.dry_run.values import Values
@@ -242,7 +243,7 @@ def _is_ordinary(error: BaseException) -> bool:
 
 
 def _summary(error: BaseException) -> str:
-    text = f"{type(error).__name__}: {error}"[:SHOWN_CHARACTERS]
+    text = without_paths(f"{type(error).__name__}: {error}", os.getcwd())[:SHOWN_CHARACTERS]
     if isinstance(error, AttributeError) and error.name:
         public = [name for name in dir(error.obj) if not name.startswith("_")]
         for name in difflib.get_close_matches(error.name, public, 1):

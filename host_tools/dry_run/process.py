@@ -2,6 +2,7 @@
 
 import os
 import pickle
+import re
 import subprocess
 import sys
 import tempfile
@@ -63,19 +64,27 @@ def run(cluster: Cluster, members: Iterable[Member]) -> dict[Member, Outcome]:
     return outcomes
 
 
+def without_paths(text: str, folder: str) -> str:
+    """Shorten the paths in the worker's folder to those on the board, or in the project."""
+    slash = r"[\\/]+"  # A `repr` doubles those of Windows.
+    start = slash.join(map(re.escape, re.split(slash, folder)))
+    return re.sub(rf"{start}{slash}(raft-simulation-\w+{slash}\d+{slash})?", "", text)
+
+
 def _call_worker(request: object) -> tuple[BytesIO, str]:
     """Return its output, and why that may be incomplete."""
     command = [sys.executable, "-P", "-c", WORKER]
     # Without links, since the worker tells its own frames by their real paths
     path = os.pathsep.join(map(os.path.realpath, sys.path))
     with tempfile.TemporaryDirectory(prefix="raft-dry-run-", ignore_cleanup_errors=True) as folder:
+        folder = os.path.realpath(folder)  # as the worker's `getcwd` gives it
         # A fixed seed gives sets the same order in every run.
         own = {"PYTHONHASHSEED": "0", "PYTHONPATH": path, "TMPDIR": folder}
         done = subprocess.run(  # The worker limits its own time (confinement.py).
             command, input=pickle.dumps(request), capture_output=True, cwd=folder,
             env=os.environ | own,
         )  # fmt: skip
-    error = done.stderr.decode(errors="replace").strip().rpartition("\n")[2]
+    error = without_paths(done.stderr.decode(errors="replace"), folder).strip().rpartition("\n")[2]
     has_raised = done.returncode == 1 and error
     problem = f"failed ({error[:200]!r})" if has_raised else "took too much time or memory"
     return BytesIO(done.stdout), problem

@@ -2,7 +2,7 @@
 
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -195,9 +195,8 @@ def _deploy(
     )
     jobs, found = procedure.deploy(described, named, names, options, dry_run.run, user)
     failed = [job for job in jobs if job.problem]
-    for job in jobs:
-        for note in [note for note in job.notes if note not in job.untried]:
-            click.echo(f"warning: {job.member.title}: {note}", err=True)
+    for line in _warnings(jobs):
+        click.echo(f"warning: {line}", err=True)
     if options.is_flashing:
         faults = known_faults.among((job.member.title, job.micropython, _chip(job)) for job in jobs)
         for fault, where in faults.items():
@@ -231,6 +230,12 @@ def _deploy(
         click.echo(f"note: {line}", err=True)
     if failed:
         raise SystemExit(NOT_POSSIBLE)
+
+
+def _warnings(jobs: Sequence[Job]) -> Iterator[str]:
+    """Each once, after the boards that have it."""
+    for note in dict.fromkeys(one for job in jobs for one in job.notes if one not in job.untried):
+        yield f"{', '.join(job.member.title for job in jobs if note in job.notes)}: {note}"
 
 
 def _announce_build(checked: Sequence[Job]) -> None:

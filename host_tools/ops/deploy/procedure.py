@@ -76,7 +76,8 @@ def deploy(
     apps.refuse_unequal_machines(described)
     apps.refuse_for_the_store(described)
     for line in apps.warnings(described, options.is_flashing):
-        user.warn(line)
+        if line not in warnings:
+            user.warn(line)
 
     # 5. Bring the version onto the boards, and judge it there.
     with user.reporting() as report:

@@ -117,3 +117,11 @@ def test_no_program_of_the_corpus_is_refused(tmp_path, name):
     (outcome,) = apps.record(described, dry_run.run)[1]
 
     assert not outcome.mistakes and "dry run failed" not in outcome.failure
+
+
+def test_a_warning_has_no_path_of_the_computer(tmp_path):
+    apps = {"open('data/a.json')": ": 'data/a.json',", "from fake import b": "(desk/fake.py)"}
+
+    found = outcomes(tmp_path, apps, desk__fake="a = 1")
+
+    assert all(apps[app] in found[app].warnings[0] for app in apps), found
