@@ -45,6 +45,17 @@ def wants_release(described: Cluster, member: Member, kind: Board) -> bool:
         return False
 
 
+def how_to_release(described: Cluster, member: Member, kind: Board) -> str:
+    """What the owner has to do to get Bluetooth's memory on that board; empty if nothing can."""
+    release = "let `raftctl up` release Bluetooth's memory"
+    if kind.chip != bluetooth_memory.CHIP or kind.has_psram:
+        return ""
+    if kind.with_settings(described.settings_of(member)).keep_bluetooth:
+        return f"remove `keep_bluetooth` from cluster.toml and {release}"
+    is_unused = wants_release(described, member, kind)
+    return f"{release} by cable" if is_unused else f"do without Bluetooth and {release}"
+
+
 def notes(described: Cluster, member: Member, kind: Board) -> list[str]:
     """A warning for each part that `fitted` leaves out."""
     return _fit(described, member, kind)[1]

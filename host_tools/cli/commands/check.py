@@ -11,7 +11,6 @@ from host_tools.cli.options import NOT_POSSIBLE, Failure
 from host_tools.config.cluster import Cluster
 from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.checks.apps import Build
-from host_tools.ops.memory import memory_advice
 from host_tools.toolchain import symbols
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.errors import BuildError
@@ -47,8 +46,8 @@ def report(described: Cluster, as_json: bool, force: bool = False) -> None:
         for note in dict.fromkeys(note for row in rows for note in row["warnings"]):
             click.echo(f"warning: {note}", err=True)
     worst = max(builds, key=lambda build: build.memory.missing if build.is_small else 0)
-    if refusal := memory_advice.refusal(worst.memory, worst.board):
-        raise Failure(refusal, NOT_POSSIBLE)
+    if worst.refusal:
+        raise Failure(worst.refusal, NOT_POSSIBLE)
 
 
 def _as_object(build: Build) -> dict[str, Any]:

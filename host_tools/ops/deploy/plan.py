@@ -204,8 +204,9 @@ def too_large(config: Mapping[str, Any], described: Cluster, has_romfs: bool = F
     """Why the app doesn't fit into the heap of its kind of board; empty if it does."""
     board = {**config["board"], "romfs": True} if has_romfs else config["board"]
     made = built({**config, "board": board}, described)
-    memory = board_plan.of(described, described.everyone[config["id"]], made)
-    return memory_advice.refusal(memory, made.board)
+    member = described.everyone[config["id"]]
+    release = board_setup.how_to_release(described, member, heaps.kind_of(described, member))
+    return memory_advice.refusal(board_plan.of(described, member, made), made.board, release)
 
 
 def check_imports(

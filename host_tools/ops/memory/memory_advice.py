@@ -1,7 +1,9 @@
 """Says why an app doesn't fit its board, and what would help."""
 
+from collections.abc import Iterator
+from dataclasses import replace
+
 from host_tools.config.target import Target
-from host_tools.toolchain.firmware.features import COUNTING_PARTS
 from host_tools.toolchain.memory import costs
 from host_tools.toolchain.memory import plan as memory
 from host_tools.toolchain.memory.plan import PAGE_ROW, TLS_BYTES, Plan
@@ -25,11 +27,10 @@ FEWER = {
     "task": ("tasks", "let one task do the work of several"),
     "setting": ("settings", "move those that never change to [app] in cluster.toml"),
 }
-NOTABLE_BYTES = 1000  # A smaller saving gets no advice.
 
 
-def refusal(plan: Plan, board: Target) -> str:
-    """One line; empty if the app may fit."""
+def refusal(plan: Plan, board: Target, release: str = "") -> str:
+    """One line; empty if the app may fit. release: see `board_setup.how_to_release`."""
     if not board.has_small_heap or not plan.missing:
         return ""
     if 0 < 1024 * plan.chosen_kb < plan.own_keys:
@@ -38,13 +39,9 @@ def refusal(plan: Plan, board: Target) -> str:
             f"{own_keys(plan)}, and `room_kb` in cluster.toml allows {1024 * plan.chosen_kb:,}: "
             f"raise it to {enough_kb}, or remove it"
         )
-    figures = ", ".join(f"{name} {size:,}" for name, size in plan.rows()[:-1])
-    figures += f", reserve {plan.work.set_aside:,}"
-    keys = f"; {own_keys(plan)}, which have no room" if plan.own_keys and not plan.chosen_kb else ""
     return (
-        f"the app is too large: {plan.missing:,} bytes of memory are missing in a heap of "
-        f"{plan.heap + plan.loan:,} ({figures}){keys}: {_remedies(plan, board)}; or try anyway "
-        "with --force"
+        f"the app is too large: {plan.missing:,} bytes of memory are missing. To make it fit, "
+        f"{'; or '.join(_remedies(plan, board, release))}. --force tries it anyway"
     )
 
 
@@ -66,37 +63,65 @@ def own_keys(plan: Plan) -> str:
     return f"the app needs {plan.own_keys:,} bytes of the store for {parts}"
 
 
-def _largest_cost(plan: Plan) -> str:
-    """Names what the app could save most on; empty if that is little."""
+def _remedies(plan: Plan, board: Target, release: str) -> list[str]:
+    """One or two, each of which makes the app fit; or a pair that does so together."""
+    steps = [*_steps(plan, board, release)]
+    if enough := [text for text, after, _ in steps if not after.missing]:
+        return [*enough, USE_PSRAM][:2]
+    pairs = (
+        f"{first}, and also {second}"
+        for first, next_plan, next_board in steps
+        for second, after, _ in _steps(next_plan, next_board, release)
+        if not after.missing
+    )
+    return [next(pairs, USE_PSRAM)]
+
+
+def _steps(plan: Plan, board: Target, release: str) -> Iterator[tuple[str, Plan, Target]]:
+    """What the owner can change, from the least effort, with the plan and the board after it."""
+    if plan.chosen_kb > plan.min_kb:
+        kb = max(plan.min_kb, plan.chosen_kb + -plan.missing // 1024)
+        yield f"lower `room_kb` in cluster.toml to {kb}", replace(plan, chosen_kb=kb), board
+    if release and not board.is_released:
+        yield release, *_moved(plan, board, replace(board, is_released=True))
+    if PAGE_ROW in plan.modules:
+        modules = {name: size for name, size in plan.modules.items() if name != PAGE_ROW}
+        after = _moved(replace(plan, modules=modules), board, replace(board, has_page=False))
+        yield "set `page = false` for this board in cluster.toml", *after
+    if board.uses_espnow and not board.is_offline:
+        smaller = replace(plan, node=plan.node - costs.MEASURED["code"]["espnow"])
+        after = _moved(smaller, board, replace(board, uses_espnow=False))
+        yield 'set `link = "wifi"` in cluster.toml', *after
+    if board.uses_tls:
+        plain = replace(board, uses_tls=False, heap_bytes=board.heap_bytes + TLS_BYTES)
+        text = f"do without TLS, for which the heap is {TLS_BYTES:,} bytes smaller"
+        yield text, *_moved(plan, board, plain)
+    if text := _largest_saving(plan):
+        yield text, replace(plan, node=plan.node - plan.missing), board
+
+
+def _moved(plan: Plan, board: Target, other: Target) -> tuple[Plan, Target]:
+    """The plan of the same files on the other board, which takes no further link."""
+    has_thread = plan.radio > memory.for_board(board).radio
+    before, after = (memory.for_board(one, has_thread=has_thread) for one in (board, other))
+    return replace(
+        after, node=plan.node + after.node - before.node, modules=plan.modules, counts=plan.counts,
+        own_keys=plan.own_keys, work=plan.work, min_kb=plan.min_kb, chosen_kb=plan.chosen_kb,
+    ), other  # fmt: skip
+
+
+def _largest_saving(plan: Plan) -> str:
+    """Where the app can best save all that is missing; empty if it can't in one place."""
     modules = {name: size for name, size in plan.modules.items() if name.endswith(".py")}
-    advice = {f"{name} takes {size:,} bytes": size for name, size in modules.items()}
+    # An app may drop a library, but hardly more than half of its only file.
+    share = 1 if len(modules) > 1 else 2
+    savings = {
+        f"save {plan.missing:,} of the {size:,} bytes of {name}": size // share
+        for name, size in modules.items()
+    }
     for part, (noun, remedy) in FEWER.items():
         count, each = plan.counts.get(part, 0), costs.MEASURED["heap"][part][1]
-        text = f"each of its {count} {noun} takes {each:,} bytes or more, so {remedy}"
-        advice[text] = each * (count - 1)
-    largest = max(advice, key=advice.__getitem__)
-    return largest if advice[largest] >= NOTABLE_BYTES else ""
-
-
-def _remedies(plan: Plan, board: Target) -> str:
-    """Only those that apply to this board and this app."""
-    is_node = not board.is_client
-    may_gain = not board.is_released and plan.heap == memory.HEAP and plan.missing <= memory.GAIN
-    has_imports = sum(name.endswith(".py") for name in plan.modules) > 1
-    shrink = "import less, or smaller libraries" if has_imports else "make the app smaller"
-    roams = board.uses_espnow and not board.is_offline
-    has_locks = is_node and any(map(plan.counts.get, COUNTING_PARTS))
-    largest = _largest_cost(plan)
-    remedies = {
-        largest: bool(largest),
-        "lower `room_kb` in cluster.toml": plan.chosen_kb > plan.min_kb,
-        "on a plain ESP32, let `raftctl up` release Bluetooth's memory": may_gain,
-        f"do without TLS, for which the heap is {TLS_BYTES:,} bytes smaller": board.uses_tls,
-        'set link = "wifi" in cluster.toml, since "both" takes more memory': roams,
-        "set `page = false` for this board in cluster.toml": PAGE_ROW in plan.modules,
-        shrink: sum(plan.modules.values()) > plan.missing,
-        "use fewer locks, jobs and counters": has_locks and not largest,
-        MORE_MEMORY if is_node else USE_PSRAM: True,
-        "use a MicroPython with ROMFS": is_node and not board.has_romfs,
-    }
-    return "; ".join(remedy for remedy, applies in remedies.items() if applies)
+        text = f"drop {-(-plan.missing // each)} of its {count} {noun} ({remedy})"
+        savings[text] = each * (count - 1)
+    largest = max(savings, key=savings.__getitem__)
+    return largest if savings[largest] >= plan.missing else ""

@@ -2,6 +2,7 @@
 
 import json
 import re
+from dataclasses import replace
 
 import pytest
 from click.testing import CliRunner
@@ -119,7 +120,7 @@ def test_a_schedule_that_could_not_be_resumed_for_lack_of_heap_is_refused(build,
     new, stock = check(tmp_path, setting=""), check(tmp_path)
 
     assert new.exit_code == 0 and "warning" not in new.stderr
-    assert stock.exit_code == NOT_POSSIBLE and "release Bluetooth's memory" in stock.stderr
+    assert stock.exit_code == NOT_POSSIBLE and "remove `keep_bluetooth`" in stock.stderr
 
 
 def test_the_keys_stay_hidden_where_the_heap_has_no_room_to_share_anything_else(build):
@@ -199,7 +200,7 @@ def test_check_says_what_is_missing(build, tmp_path):
 
     assert printed.exit_code == NOT_POSSIBLE and missing > 0
     assert f"{missing:,} bytes of memory are missing" in printed.stderr
-    assert all(way in printed.stderr for way in ("--force", "esp32_psram", "[[client]]"))
+    assert "--force" in printed.stderr and printed.stderr.count("; or ") <= 1
 
 
 @pytest.mark.parametrize(
@@ -289,13 +290,38 @@ def test_check_warns_if_keys_that_expire_have_no_room(tmp_path, room_kb):
     assert ("`ttl_s`" in printed.output) == (room_kb == 3), printed.output
 
 
-def test_a_small_app_is_told_what_makes_its_node_large():
-    plan = memory.Plan(memory.HEAP + 20_000, {"mine.py": 480}, {"lock": 1})
+@pytest.mark.parametrize(
+    "setting, named, mended",
+    [
+        ("keep_bluetooth = true", "remove `keep_bluetooth`", ""),
+        ("room_kb = 24", r"lower `room_kb` in cluster.toml to (\d+)", "room_kb = {}"),
+    ],
+)
+def test_the_app_fits_after_the_first_remedy(build, tmp_path, setting, named, mended):
+    build(steps(400))
 
-    refusal = memory_advice.refusal(plan, Target.parse(BOARD | {"espnow"}))
+    found = re.search(f"To make it fit, {named}", check(tmp_path, setting=setting).stderr)
 
-    assert 'link = "wifi"' in refusal and "locks" in refusal
-    assert not re.search("import less|app smaller", refusal)
+    assert found and check(tmp_path, setting=mended.format(*found.groups())).exit_code == 0
+
+
+@pytest.mark.parametrize(
+    "missing, remedies",
+    [
+        (100, ["release it", 'set `link = "wifi"`']),
+        (20_000, ["release it", "use a board with PSRAM"]),
+        (38_000, ['release it, and also set `link = "wifi"`']),
+        (90_000, ["use a board with PSRAM"]),
+    ],
+)
+def test_a_refusal_names_only_remedies_that_suffice(missing, remedies):
+    board = Target.parse(BOARD | {"espnow"})
+    plan = replace(memory.for_board(board, 200_000), modules={"mine.py": 480}, counts={"lock": 1})
+    plan = replace(plan, node=plan.node - plan.missing + missing)
+
+    named = memory_advice.refusal(plan, board, "release it").partition("fit, ")[2].split("; or ")
+
+    assert [one[: len(start)] for one, start in zip(named, remedies, strict=True)] == remedies
 
 
 def test_an_app_that_only_fits_with_short_names_runs_and_its_traceback_is_read(build, tmp_path):

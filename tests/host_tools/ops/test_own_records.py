@@ -175,16 +175,17 @@ def test_status_says_whose_keys_fill_the_store(tmp_path):
     "counts, modules, first",
     [
         ({"schedule": 4, "output": 5, "setting": 8}, {"apps/a.py": 900}, "let one schedule switch"),
-        ({"schedule": 2}, {"apps/a.py": 900, "apps/microdot.py": 20_000}, "microdot.py takes 20,0"),
-        ({"schedule": 1, "reading": 9}, {"apps/a.py": 900}, "each of its 9 readings"),
+        ({"schedule": 2}, {"apps/a.py": 900, "apps/microdot.py": 20_000}, "of apps/microdot.py"),
+        ({"schedule": 1, "reading": 9}, {"apps/a.py": 900}, "of its 9 readings"),
     ],
 )
 def test_a_refusal_names_the_largest_cost_first(counts, modules, first):
-    plan = Plan(HEAP + 3000 - sum(modules.values()), modules, counts)
+    plan = Plan(HEAP, modules, counts)
+    plan = replace(plan, node=plan.node - plan.missing + 3000)
 
     refusal = memory_advice.refusal(plan, Target(has_small_heap=True))
 
-    assert first in refusal.rpartition("): ")[2].split(";")[0]
+    assert first in refusal.partition("To make it fit, ")[2].split(";")[0]
 
 
 def test_a_low_heap_is_reported_unless_a_trial_has_taken_it():

@@ -36,12 +36,13 @@ EXPIRY_KB = 3  # of the capacity, while any key expires: CODE_BYTES of firmware/
 
 
 class Build(NamedTuple):
-    """What a board would get. notes: warnings."""
+    """What a board would get. notes: warnings. refusal: why the app doesn't fit, if so."""
 
     title: str
     built: Built
     memory: Plan
     notes: list[str]
+    refusal: str
 
     @property
     def board(self) -> Target:
@@ -89,14 +90,16 @@ def builds(described: Cluster, is_flashing: bool = False) -> list[Build]:
         if is_small and not member.is_client:
             notes += _tls_notes(member.board, built, described.app_of(member))
             rooms.append(memory.room_kb)
+        release = board_setup.how_to_release(described, member, kind)
+        refusal = memory_advice.refusal(memory, built.board, release)
         found[title, memory.room_kb, memory.node, *sorted(keys), *notes] = Build(
-            title, built, memory, notes
+            title, built, memory, notes, refusal
         )
     made = [found[key] for key in sorted(found)]
     if rooms and min(rooms) <= EXPIRY_KB + 1:
         for build in made:
             build.notes.extend([_expiry_note(min(rooms))] * build.built.has_expiry)
-    if rooms and not any(memory_advice.refusal(one.memory, one.board) for one in made):
+    if rooms and not any(one.refusal for one in made):
         records = board_plan.own_records(described)
         made[0].notes.extend(filter(None, [memory_advice.store_warning(records, min(rooms))]))
     made[0].notes.extend(key_notes(described))
