@@ -30,7 +30,7 @@ class Handle:
     ) -> None:
         self.callback: Callable[..., object] | None = callback
         self.arguments = arguments
-        self.context = context or contextvars.copy_context()
+        self.context = contextvars.copy_context() if context is None else context
 
     def cancel(self) -> None:
         self.callback = None
