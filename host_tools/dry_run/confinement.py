@@ -17,7 +17,7 @@ from host_tools import compat
 from host_tools.folders import FIRMWARE, PACKAGE
 
 MEMORY_BYTES = 1 << 30
-PROCESSOR_S, PROCESSOR_S_PER_BOARD = 8, 4
+PROCESSOR_S, PROCESSOR_S_PER_BOARD = 8, 9
 IDLE_S, IDLE_PROCESSOR_S = 20, 0.05  # A process that computes less in that time is blocked.
 # These are the names of audit events (https://docs.python.org/3/library/audit_events.html).
 FORBIDDEN = (

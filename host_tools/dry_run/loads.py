@@ -11,7 +11,6 @@ from typing import Any, NamedTuple
 
 from host_tools.dry_run.app_code import Place, callers, path_of
 from host_tools.dry_run.findings import Findings
-from host_tools.dry_run.returns import Returns
 from host_tools.simulation.boot import Boot
 from host_tools.testing.takeovers import watch_steps
 from host_tools.toolchain.analysis.expressions import last_name
@@ -56,7 +55,7 @@ class Loads:
         self.switched: dict[int, bool] = {}  # see `Recording`
         self.rounds = Counter[object]()  # how often the app has slept, by the calls that led there
         self._boot, self._clock, self._findings = boot, boot.app_clock, findings
-        self._code, self.returns = findings._code, Returns(boot, findings)
+        self._code = findings._code
         self._outputs: dict[int, _Output] = {}
         self._periods: dict[int, _Period] = {}
         self._usual: set[Place] = set()  # the lines whose periods were timed with middling inputs
@@ -112,7 +111,6 @@ class Loads:
             if period and period.is_timed and period.task is asyncio.current_task():
                 self._check(pin, period)
         elif place := next(callers(), None):
-            self.returns.note_switch(output.guarded)
             is_in_run = bool(output.guarded.job.schedule or output.guarded.job.sharers)
             period = _Period(place, asyncio.current_task(), is_in_run, method == "on")
             self._periods.setdefault(pin, period)

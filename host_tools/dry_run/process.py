@@ -22,6 +22,7 @@ IDENTIFYING = (
     "unique_id",
 )  # With these attributes, an app can tell its boards apart.
 UNCHECKED = "so only its sources were checked"
+UNLESS = "; if that does no harm, end this line with `# takeover: harmless`"
 WORKER = """\
 from host_tools import garbage
 with garbage.collected_seldom():
@@ -38,6 +39,11 @@ class Outcome:
     mistakes: tuple[str, ...] = ()  # These would certainly show on a board.
     warnings: tuple[str, ...] = ()
     failure: str = ""  # why the run has no result at all
+
+    @property
+    def harms(self) -> list[str]:
+        """Those of the mistakes that only a takeover shows."""
+        return [line for line in self.mistakes if line.endswith(UNLESS)]
 
 
 def run(cluster: Cluster, members: Iterable[Member]) -> dict[Member, Outcome]:

@@ -41,6 +41,7 @@ class Recorder:
         self, boot: Boot, code: AppCode, nodes: Mapping[str, object], around: Surroundings,
         findings: Findings, loads: Loads,
     ) -> None:  # fmt: skip
+        self.jobs: dict[str, Place] = {}  # A `leader_only` has its definition as a name.
         self.schedules: dict[str, Place] = {}
         self.ended = Counter[str]()  # the runs of each schedule
         self.runs: dict[str, object] = {}  # by the name that a scheduled function has for its run
@@ -82,6 +83,7 @@ class Recorder:
             if name == "leader_only" and callable(given.get("function")):
                 method(node, self._lasting("", given["function"]))
                 result = given["function"]
+                self.jobs[str(definition_of(result))] = place
             else:
                 if name == "reading" and callable(named.get("measure")):
                     self._check_measure(named["measure"])
@@ -113,6 +115,7 @@ class Recorder:
 
             def decorate(function: Function) -> Function:
                 result(wrap(given["name"], function))
+                self.jobs[given["name"]] = place
                 return function
 
             return decorate
@@ -151,14 +154,8 @@ class Recorder:
     def _lasting(self, job: str, function: Function) -> Function:
         @wraps(function)
         async def repeat(*arguments: object) -> None:
-            while True:
-                if job:
-                    self._loads.returns.note_call(job, function)
-                if await self._attempt(job, function, *arguments):
-                    break
+            while not await self._attempt(job, function, *arguments):
                 await asyncio.sleep(RETRY_S)
-            if job:
-                self._loads.returns.note_return(job, function)
 
         return repeat
 

@@ -16,6 +16,7 @@ from pathlib import Path
 from host_tools.config.model import WIFI, Cluster, Member
 from host_tools.device import heaps
 from host_tools.dry_run.app_code import AppCode
+from host_tools.dry_run.experiment import Comparison, Stage
 from host_tools.dry_run.findings import Findings
 from host_tools.dry_run.loads import Loads
 from host_tools.dry_run.process import UNCHECKED, Outcome
@@ -35,6 +36,7 @@ DATE = "2026-06-01 12:34"
 PASSES = (0.5, 64), (0.95, 8), (0.05, 8)
 PASS_HOURS = 9  # The time of day moves on by that much, for apps that branch on it.
 PROCESSOR_S = 2.5  # after which no further job is started
+EXPERIMENT_S = 5  # of the processor, for all takeovers
 
 # These are simulated seconds.
 START_S = 90  # for the app to start its node
@@ -54,9 +56,9 @@ class Rehearsal:
         simulation.timeline.start_utc = to_utc(DATE, cluster)
         self._clocks = Clocks(simulation)
         self._board = board = simulation.boards[member.id]
-        config = kinds.fit(
-            board, heaps.kind_of(cluster, member), cluster, simulation.config(board.id)
-        )
+        kind = heaps.kind_of(cluster, member)
+        config = kinds.fit(board, kind, cluster, simulation.config(board.id))
+        self._led = kind.led.pin if kind.led else None
         board.has_small_heap = False  # The firmware then checks more of its arguments.
         board.fakes = _copy_of_fakes(cluster.folder / FOLDER)
         board.on_boot = self._watch
@@ -64,6 +66,7 @@ class Rehearsal:
         board.deploy(config | {"shared": shared}, main)
         for other in {*simulation.boards.values()} - {board}:
             other.deploy(simulation.config(other.id))
+        self._stage = Stage(simulation, board, self._code)
 
     def perform(self) -> Outcome:
         for board in self._simulation.boards.values():
@@ -84,9 +87,25 @@ class Rehearsal:
         elif is_late and findings.reports_doubts and not findings.has_stopped:
             text = "the dry run took too long and ended here, so some jobs may be unchecked"
             findings.add_warning(findings.latest, text)
+        recording = self._recorder.recording()
+        if self._boot.node and not (findings.has_stopped or findings.mistakes):
+            self._interrupt_jobs()
         warnings = findings.warnings.values()
         mistakes = [findings.mistakes[place] for place in sorted(findings.mistakes)]
-        return Outcome(self._recorder.recording(), tuple(mistakes), tuple(warnings))
+        return Outcome(recording, tuple(mistakes), tuple(warnings))
+
+    def _interrupt_jobs(self) -> None:
+        self._stage.deadline_s = time.process_time() + EXPERIMENT_S
+        comparison = Comparison(self._stage, self._findings, self._led)
+        for name, place in self._recorder.jobs.items():
+            was_played = comparison.examine(name)
+            if time.process_time() > self._stage.deadline_s:
+                text = "the dry run took too long to try all takeovers of this job and later ones"
+                self._findings.add_warning(place, text)
+                break
+            if not (was_played or self._findings.warnings):
+                self._findings.add_warning(place, "the dry run couldn't try this job's takeovers")
+        self._stage.clear()
 
     def _watch(self, boot: Boot) -> None:
         self._board.on_boot, self._boot = None, boot

@@ -82,9 +82,9 @@ class Surroundings:
         """Every second reading goes the other way, for apps that compare two."""
         self._share = share
 
-    def set_inputs(self, share: float) -> None:
+    def set_inputs(self, share: float, with_levels: bool = True) -> None:
         circuit = self._boot.board.circuit
-        for name in [*circuit.used]:
+        for name in [one for one in circuit.used if with_levels or not one.isdigit()]:
             low, high = RANGES.get(name.partition(".")[2], (0, 1))
             circuit.set(name, round(share) if name.isdigit() else low + share * (high - low))
 

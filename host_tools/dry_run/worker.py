@@ -1,5 +1,6 @@
 """Reads a pickle of a cluster and its boards from stdin, and writes a pickled Outcome for each."""
 
+import gc
 import os
 import pickle
 import sys
@@ -19,7 +20,9 @@ def main() -> None:
     rehearsals = [Rehearsal(cluster, member) for member in members]
     importer.write_bytecode()
     confine(len(rehearsals))
-    for rehearsal in rehearsals:
-        pickle.dump(rehearsal.perform(), pipe)
+    while rehearsals:
+        pickle.dump(rehearsals.pop(0).perform(), pipe)
         pipe.flush()
+        if rehearsals:  # Each start of a board leaves its modules in cycles.
+            gc.collect()
     os._exit(0)  # An orderly exit would run the `finally` blocks of the apps.

@@ -10,10 +10,11 @@ from pathlib import Path
 
 import click
 
-from host_tools import compat
+from host_tools import compat, dry_run
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE, Failure, cluster_option, json_option
 from host_tools.config import cluster
 from host_tools.config.model import DEFAULT_FILE
+from host_tools.ops.deploy.checks import apps
 from host_tools.raftlib import kv
 from host_tools.testing import clocks
 from host_tools.testing.simulate import report, seeds
@@ -123,6 +124,9 @@ def simulate(
         _warn(config)
         with closing(seeds.outcomes(options, chosen, trace)) as outcomes:
             summary = _gather(options, outcomes, len(chosen), as_json)
+        if summary.jobs and not summary.findings:  # Random faults may miss the harmful moment.
+            tried = apps.record(config, dry_run.run)[1]
+            summary.add_warnings(line for outcome in tried for line in outcome.harms)
     except (BuildError, RefusedValue, seeds.WorkerError) as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
     if as_json:

@@ -7,8 +7,6 @@ from host_tools.testing.observer import Job
 from host_tools.testing.project import Project
 from host_tools.testing.runs import is_held_back
 from host_tools.testing.simulate.run_checks import RunChecks
-from host_tools.toolchain import building
-from host_tools.toolchain.analysis import measuring
 
 IDLE_S = 45  # beside its lock's time to live and its pause, for which a job may go undone
 
@@ -38,8 +36,6 @@ class Jobs:
         """Call at the end of the seed."""
         for checks in self._schedules.values():
             checks.add_warnings(has_faults)
-        if self._schedules and not has_faults:
-            self._warn_of_measuring()
         for finding in () if has_faults else self._observer.lost_locks.values():
             self._observer.report(finding)
         nodes = self._project._simulation.cluster.nodes.values()
@@ -49,15 +45,6 @@ class Jobs:
                 "only the simulator gave the boards the time of day, which real ones forget in a "
                 "power failure: set `server` under [clock]",
             )
-
-    def _warn_of_measuring(self) -> None:
-        """Only the source tells a loop that measures from one that counts."""
-        config = self._project._simulation.cluster
-        for id, member in config.everyone.items():
-            if app := config.running_app(member):
-                declared = building.declared(app, id, self._project._folder)
-                for text in measuring.mistakes(declared):
-                    self._observer.warn(text, text)
 
     def _check_idle(self, key: str, job: Job, able: set[int]) -> None:
         now = self._project.now

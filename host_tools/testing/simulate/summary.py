@@ -1,7 +1,7 @@
 """What all seeds of `raftctl simulate` have shown together."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
 from host_tools.testing.findings import Finding
@@ -72,6 +72,9 @@ class Summary:
         for one in sorted({one for run in self.calm + self.faulty for one in run}):
             calm = [run.get(one, Usage()) for run in self.calm]
             yield one, calm, [run.get(one, Usage()) for run in self.faulty]
+
+    def add_warnings(self, texts: Iterable[str]) -> None:
+        self._warnings |= {text: text for text in texts}
 
     def untried(self) -> list[str]:
         """The outputs and jobs of which the absence of findings proves nothing."""

@@ -27,6 +27,7 @@ async def forward(number):
 """
 METER = PUMP.replace("await run.sleep(5)", "while litres < 60: await run.sleep(1)")
 METER += "litres = 0\ndef count(pin):\n    global litres\n    litres += 1\n"
+METER += "machine.Pin(33, machine.Pin.IN).irq(count)\n"
 LOW = PUMP.replace("max_on_s=90", 'active_low=node.settings["low"]')
 
 
@@ -57,9 +58,9 @@ def test_force_does_not_stand_in_for_a_line_of_the_configuration(tmp_path, app, 
 
 @pytest.mark.parametrize(
     "app, words",
-    [(METER, "this loop measures"), (PUMP.replace("max_on_s=90", "safe=1"), "`active_low=True`")],
+    [(METER, "a loop that measures"), (PUMP.replace("max_on_s=90", "safe=1"), "`active_low=True`")],
 )
-def test_a_mistake_that_the_source_shows_is_refused_unless_forced(tmp_path, app, words):
+def test_a_mistake_of_the_app_is_refused_unless_forced(tmp_path, app, words):
     assert words in refusal(tmp_path, app, "")
     assert not refusal(tmp_path, app, "", force=True)
 

@@ -35,11 +35,10 @@ ONCE = JOB + "    relay.on()  # here\n    await asyncio.sleep(3)\n"
 MISTAKES = {
     daily("relay.on()  # here\nawait run.sleep(1000)"): "max_on_s=900 cuts",
     daily("relay.on()  # here\nawait run.sleep(2 * run_s.value)"): "at least 1200 s",
-    ONCE: "switches an output on and returns",
-    ONCE.replace("relay.on()", "if node.id == 250: relay.value(1)"): "@node.schedule",
+    ONCE: "as after a return",
     ONCE.replace("relay.on()", "for one in [relay]: one.on()"): "while True",
-    JOB
-    + "    if node.id == 250: await dose()\nasync def dose(): relay.on()  # here": "and returns",
+    ONCE + "    while relay.value(): relay.off()": "as after a return",
+    ONCE + "    while True:\n        if node.id: return": "as after a return",
     daily("if button.value == DOWN: relay.on()  # here", f"{BUTTON}\nDOWN = 0"): "without `()`",
     daily("relay.value(run_s.value and button.value)  # here", BUTTON): "without `()`",
     daily("print('hot: ' + 30); await run.sleep(3)  # here"): "TypeError",
@@ -120,8 +119,7 @@ MISTAKES = {
 }
 WARNINGS = {
     TIMED % 40: "raise it above 60",
-    ONCE.replace("relay.on()", "while True: break\n    relay.on()"): "and returns",
-    ONCE + "    while relay.value(): relay.off()": "and returns",
+    JOB + "    if node.id == 250: await asyncio.sleep(3)  # here": "never came to this wait",
     daily("relay.on()  # here\nawait run.sleep(999)", "cut = asyncio.wait_for"): "max_on_s=900",
     daily("print(node.utc() + 5.5 * 3600)  # here"): "keep it an `int`",
     daily("relay.on()  # here\nawait run.sleep(50 * air.value)", AIR): "max_on_s=900 cuts",
@@ -185,12 +183,8 @@ SOUND = [
     daily("relay.on()", "machine.Pin(26, machine.Pin.OUT, value=0)\nmachine.Timer(0, period=9)"),
     "machine.Timer(2, period=99)\n@node.schedule('a', at='06:00')\nasync def water(run): pass",
     ONCE + "    await asyncio.Event().wait()",
-    ONCE + "    await watch()\nasync def watch():\n    while True: return",
-    ONCE + "    try:\n        while True: raise KeyError\n    except KeyError: relay.off()",
     ONCE.replace('"a")\nasync', '"a", rotate=True)\nasync'),
     JOB + "    relay.off()",
-    LASTING % "if relay.value(): return",
-    ONCE + "    while True:\n        if node.id: return",
     LASTING % "if node.id == 250: break",
     LASTING % "try: await asyncio.sleep(1)\n        except asyncio.CancelledError: return",
     LASTING.replace('"a")\nasync', '"a", rotate=True)\nasync') % "if node.id == 250: return",

@@ -5,30 +5,22 @@ from textwrap import indent
 
 import pytest
 
-from host_tools.folders import FIRMWARE, MANUAL_FOLDER
+from host_tools.folders import MANUAL_FOLDER
 from host_tools.testing import Project
 from host_tools.testing.simulate.schedule import Options, Run
-from host_tools.toolchain.analysis import measuring
-from host_tools.toolchain.analysis.estimate import describe
 from tests.support.project import dry_runs, projects
 
 HEAD = """
 a, b, c = [node.output(pin, "water") for pin in (25, 26, 27)]
 long_s = node.setting("long_s", 35)
-litres, pulses = 0, []
 wet = flow = machine.Pin(4, machine.Pin.IN)
-def count(pin):
-    global litres, is_full
-    litres += 1
-    is_full = litres >= 60
-    pulses.append(1)
 async def hold(run, output, seconds=3):
     output.on()
     await run.sleep(seconds)
 @node.schedule("water", every_s=3600, resume=True)
 async def water(run):
 """
-UNMARKED, CHANGED, MEASURES = "pin 27 on may be a lead time", "pin 26 off", "loop measures"
+UNMARKED, CHANGED = "pin 27 on may be a lead time", "pin 26 off"
 # In a body, `~` stands for `await run.sleep`.
 RUNNABLE = [
     ("a.on(); ~(5); await hold(run, c)", ""),
@@ -41,7 +33,6 @@ RUNNABLE = [
     ("for one in a, b, c: await hold(run, one, 12); one.off()", ""),
     ("b.on(); c.on(); ~(1, False); a.on(); ~(3, True); b.off(); ~(3)", CHANGED),
     ("await asyncio.gather(hold(run, a), hold(run, b))", "overlap"),
-    ("a.on(); start = litres\nwhile litres - start < 60: ~(1)", MEASURES),
     ("n = 0\nwhile n < long_s(): a.on(); ~(1); n += 1", ""),
 ]
 OTHERS = [
@@ -50,66 +41,14 @@ OTHERS = [
     ("a.on(); await asyncio.sleep(60)", "wait with run.sleep"),
     ("a.on()\nwhile not flow(): await asyncio.sleep(1)", "wait with run.sleep"),
 ]
-LOOPS = [
-    ("while not end.value(): ~(1)", ""),
-    ("level = tank.read()\nwhile level < 9: ~(1); level = tank.read()", ""),
-    ("left = soil.read()\nwhile left > 0: ~(1); left -= 1", ""),
-    ("goal = scale.read() + 9\nwhile scale.read() < goal: ~(1)", MEASURES),
-    ("n = 0\nwhile n < 3:\n ~(1)\n if full.value(): n += 1\n else: n = 0", ""),
-    ("x = 0\nwhile x < 9: ~(1); x += (tank.read() - x) / 4", ""),
-    ("for _ in range(9):\n old = litres; ~(5)\n if litres - old > 50: break", ""),
-    ("end = node.utc() + 60\nwhile wet() and node.utc() < end: ~(1)", ""),
-    ("end = node.utc() + 60\nwhile litres < 60 and node.utc() < end: ~(1)", MEASURES),
-    ("while not is_full: ~(1)", MEASURES),
-    ("while len(pulses) < 60: ~(1)", MEASURES),
-    ("global litres\nfor _ in range(9):\n litres = 0; ~(5)\n if litres < 3: break", ""),
-    ("while sum(pulses) / len(pulses) < 9: ~(1)", ""),
-    ("low = tank.read() < 9\ngoal = 40 if low else 30\nwhile tank.read() < goal: ~(1)", ""),
-    ("scale.tare()\nwhile scale.read() < 9: ~(1)", MEASURES),
-    ("n = 0\nwhile n < 9: ~(1); rate = flow.read(); n += rate", MEASURES),
-    ("n = 0\nwhile n < 9:\n ~(1)\n if flow.value(): n += 1", MEASURES),
-    ("for _ in range(600):\n ~(1)\n if litres > 60: break", MEASURES),
-    ("end = time.time() + 60\nwhile time.time() < end: ~(1)", MEASURES),
-    ("while litres < 60: ~(1); await shown.set('litres', litres)", MEASURES),
-    ("while litres < shown['goal']: ~(1); await shown.set('litres', litres)", MEASURES),
-    ("while shown['litres'] + litres < 60: ~(1); await shown.set('litres', litres)", ""),
-]
 
 
 def app_with(body):
     return HEAD + indent(body.replace("~", "await run.sleep"), "    ")
 
 
-def warnings(folder, source):
-    (folder / "app.py").write_text(source, "utf-8")
-    return measuring.mistakes(describe(folder / "app.py", {}, 1))
-
-
 def apps_in(page):
     return re.findall(r"```python\n(.*?)```", page.read_text("utf-8"), re.S)
-
-
-@pytest.mark.parametrize("body, words", LOOPS)
-def test_the_source_shows_a_loop_that_measures(tmp_path, body, words):
-    app = app_with(f"a.on()\n{body}")
-    found = warnings(tmp_path, app)
-
-    assert [words in text for text in found] == [True] * bool(words), found
-    assert not warnings(tmp_path, app.replace("resume=True", "resume=False"))
-
-
-@pytest.mark.parametrize(
-    "body, is_refused",
-    [
-        ("while litres < 3: ~(1)\na.on(); ~(60)", False),
-        ("n = 0\nwhile n < 9: ~(1); n += soil.read_u16()\nawait hold(run, a, n)", False),
-        ("while litres < 60: a.on(); ~(1)", True),
-        ("while litres < 60: await hold(run, a)", True),
-        ("expander.writeto(32, b'1')\nwhile litres < 60: ~(1)", True),
-    ],
-)
-def test_such_a_loop_is_harmless_while_nothing_is_switched(tmp_path, body, is_refused):
-    assert len(warnings(tmp_path, app_with(body))) == is_refused
 
 
 @pytest.mark.slow
@@ -118,7 +57,7 @@ def test_the_check_shows_what_cannot_be_resumed(tmp_path):
     apps |= {app.replace("resume=True", "resume=False"): "" for app in apps}
 
     for app, outcome in dry_runs.outcomes(tmp_path, apps).items():
-        found = [*outcome.mistakes, *outcome.warnings, *warnings(tmp_path, app)]
+        found = [*outcome.mistakes, *outcome.warnings]
         assert [apps[app] in text for text in found] == [True] * bool(apps[app]), (app, found)
 
 
@@ -129,16 +68,6 @@ def test_simulate_says_the_same(tmp_path, body, words):
     found = [text for text in outcome.warnings.values() if "takeover" in text]
 
     assert [words in text for text in found] == [True] * bool(words), found
-
-
-def test_no_app_of_the_project_gets_a_warning(tmp_path):
-    files = [*FIRMWARE.glob("**/apps/*.py"), *MANUAL_FOLDER.parent.glob("starter/*.py.txt")]
-    pages = [*MANUAL_FOLDER.glob("*.md"), FIRMWARE.parent / "README.md"]
-    sources = [file.read_text("utf-8") for file in files] + [a for p in pages for a in apps_in(p)]
-    resumed = [source for source in sources if "resume=True" in source]
-
-    assert len(resumed) >= 5
-    assert not [text for source in resumed for text in warnings(tmp_path, source)]
 
 
 @pytest.mark.slow

@@ -18,7 +18,7 @@ from host_tools.ops.deploy.checks import hazards, key_warnings, new_jobs, unread
 from host_tools.ops.deploy.checks import settings as stored_settings
 from host_tools.ops.memory import board_plan, memory_advice
 from host_tools.toolchain import building
-from host_tools.toolchain.analysis import app_warnings, measuring, timing, tls
+from host_tools.toolchain.analysis import app_warnings, timing, tls
 from host_tools.toolchain.analysis.app_keys import Keys
 from host_tools.toolchain.analysis.description import Description
 from host_tools.toolchain.building import Built
@@ -85,7 +85,6 @@ def builds(described: Cluster, is_flashing: bool = False) -> list[Build]:
         ]
         if app:
             notes += [*app_warnings.find(apps[member.id]), *timing.notes(described, member, apps)]
-            notes += measuring.warnings(apps[member.id])
         memory = board_plan.of(described, member, built)
         if is_small and not member.is_client:
             notes += _tls_notes(member.board, built, described.app_of(member))
@@ -169,7 +168,7 @@ def try_out(described: Cluster, dry_run: DryRun, force: bool) -> tuple[Cluster, 
     with suppress(BuildError):  # the build reports it
         apps = _apps(described)
         for app in apps.values():
-            mistakes += [*measuring.mistakes(app), *app_warnings.mistakes(app)]
+            mistakes += app_warnings.mistakes(app)
         errors += timing.errors(described, apps)
         errors += hazards.errors(described, apps)
         errors += key_warnings.errors(described, _keys(described), apps.values())

@@ -1,0 +1,171 @@
+"""Records a job's effects during one boot: on pins, on devices, in the store and at servers."""
+
+from collections.abc import Callable
+from contextvars import ContextVar
+from errno import EHOSTUNREACH
+from functools import partial
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+from host_tools.dry_run.app_code import callers
+from host_tools.dry_run.experiment.trace import Event, Kind, Subject, Trace
+from host_tools.simulation import app_library
+from host_tools.simulation.boot import Boot
+from host_tools.simulation.hardware import EPOCH_UTC
+from host_tools.simulation.system import module
+from host_tools.virtual.library import requests
+
+IS_JOB = ContextVar("is_job", default=False)  # also in the tasks that the job starts
+SERVO_HZ, SERVO_DUTY = 60, 0.15  # at most
+PORT_BYTES = 3  # A longer write to an I2C device is data, as for a display.
+REPEATABLE = "GET", "HEAD", "PUT", "DELETE"  # by RFC 9110, 9.2.2
+
+
+class Witness:
+    """buses: gets the subjects that turn out to be a display or a sensor."""
+
+    def __init__(self, boot: Boot, buses: set[Subject]) -> None:
+        self.trace = Trace()
+        self.has_begun = False  # Until then, a level only says where the job has found it.
+        self.is_online = True
+        self._boot, self._buses = boot, buses
+        self._read_keys: set[bytes] = set()
+        self._modulated: set[int] = set()  # the pins with PWM
+        boot.board.pins.on_drive = self._note_pin
+        boot.chip.show = _after(self._note_shown, boot.chip.show)  # type: ignore[method-assign]
+        boot.board.on_import["raft.app.data.shared"] = self._watch_store
+        self._answer_as_servers()
+
+    def now_s(self) -> float:
+        return self._boot.chip.real_time() + EPOCH_UTC
+
+    def note_level(self, subject: Subject, level: object) -> None:
+        events = self.trace.events[subject]
+        if not self.has_begun:
+            self.trace.before[subject] = level
+        elif level != (events[-1].value if events else self.trace.before.get(subject)):
+            events.append(Event(self.now_s(), level, tuple(callers()) if IS_JOB.get() else ()))
+
+    def _note_action(self, kind: Kind, name: str, value: object) -> None:
+        if IS_JOB.get() and (stack := tuple(callers())):
+            self.trace.events[Subject(kind, name)].append(Event(self.now_s(), value, stack))
+
+    def _note_message(self, receiver: str, content: object, is_state: bool) -> None:
+        """It sets its receiver to a level, and may be an action too. One instant has one."""
+        if IS_JOB.get():
+            self.note_level(Subject(Kind.REMOTE, receiver), repr(content))
+        if not is_state:
+            self._note_action(Kind.MESSAGE, f"a message to {receiver}", self.now_s())
+
+    def _note_pin(self, pin: int, level: int | None) -> None:
+        outputs = self._boot.board.circuit.outputs
+        duty, hz = outputs.get(f"{pin}.duty"), outputs.get(f"{pin}.freq")
+        if duty is None and pin not in self._modulated:
+            return self.note_level(Subject(Kind.PIN, f"pin {pin}"), level)
+        (self._modulated.discard if duty is None else self._modulated.add)(pin)
+        is_servo = bool(duty and hz and hz <= SERVO_HZ and duty <= SERVO_DUTY)
+        self.note_level(Subject(Kind.SERVO, f"the servo at pin {pin}"), duty if is_servo else None)
+        self.note_level(Subject(Kind.PWM, f"the PWM of pin {pin}"), 0 if is_servo else duty or 0)
+
+    def _note_shown(self, name: str, value: object) -> None:
+        pin, _, quantity = name.partition(".")
+        if quantity == "volts":
+            self.note_level(Subject(Kind.PWM, f"the DAC of pin {pin}"), value)
+
+    def watch_devices(self) -> None:
+        """Call when they are wired."""
+        circuit = self._boot.board.circuit
+        for address, device in circuit.i2c.items():
+            port = Subject(Kind.PORT, f"the I2C device 0x{address:02X}")
+            circuit.i2c[address] = _Tap(device, partial(self._note_port, port), self._buses, port)
+        for number, device in circuit.uart.items():
+            name = f"the device at UART {number}"
+            subjects = Subject(Kind.REMOTE, name), Subject(Kind.MESSAGE, f"a message to {name}")
+            note = partial(self._note_message, name, is_state=False)
+            circuit.uart[number] = _Tap(device, note, self._buses, *subjects)
+
+    def _note_port(self, port: Subject, data: bytes) -> None:
+        """Of several bytes, the first selects a register."""
+        if len(data) > PORT_BYTES:
+            self._buses.add(port)
+        else:
+            self.note_level(port._replace(register=data[0] if data[1:] else None), bytes(data))
+
+    def _watch_store(self, boot: Boot, shared: Any) -> None:
+        """A write is an action only if it may build on what the job has read of that key."""
+
+        def note_read(key: bytes) -> None:
+            if IS_JOB.get():
+                self._read_keys.add(key)
+
+        def note_write(key: bytes, value: bytes = b"", ttl_s: object = None) -> None:
+            if key in self._read_keys:
+                self._note_action(Kind.KEY, f"a change of the key {key.decode()!r}", value)
+
+        def note_addition(key: bytes, delta: int) -> None:
+            if delta:
+                name = f"an addition to the counter {key.decode()!r}"
+                self._note_action(Kind.COUNTER, name, object())
+
+        watchers: dict[str, Callable[..., None]] = {
+            "get_query": note_read, "own_value": lambda node, key: note_read(key),
+            "put": note_write, "cas": lambda key, old, new: note_write(key, new),
+            "delete": note_write, "add": note_addition,
+        }  # fmt: skip
+        plain = shared.requests
+        watched = {name: _after(watchers[name], getattr(plain, name)) for name in watchers}
+        shared.requests = module("requests", plain, **watched)
+
+    def _answer_as_servers(self) -> None:
+        """Unless the project has fakes for them."""
+
+        def reach(*arguments: object, **named: object) -> None:
+            if not self.is_online:
+                raise OSError(EHOSTUNREACH)
+
+        def publish(
+            client: object, topic: str | bytes, msg: object, retain: bool = False, qos: int = 0
+        ) -> None:
+            reach()
+            text = topic if isinstance(topic, str) else topic.decode(errors="replace")
+            self._note_message(f"the topic {text!r}", msg, retain)
+
+        def request(
+            method: str, url: str, data: object = None, json: object = None, **named: object
+        ) -> requests.Response:
+            reach()
+            host = str(urlsplit(url).hostname)  # The rest of the address may hold a token.
+            self._note_message(host, (url, data, json), method in REPEATABLE)
+            return requests.Response(200, b"OK", {}, b"{}")
+
+        calls = dict.fromkeys(
+            ["connect", "reconnect", "disconnect", "ping", "subscribe", "check_msg"], reach
+        )
+        client = type("MQTTClient", (app_library.MQTTClient,), {**calls, "publish": publish})
+        names = {"MQTTClient": client, "MQTTException": app_library.MQTTException}
+        simple, robust = module("umqtt.simple", **names), module("umqtt.robust", **names)
+        fakes, modules = Path(str(self._boot.board.fakes)), self._boot.importer.modules
+        if not any(fakes.glob("umqtt*")):
+            modules["umqtt"] = module("umqtt", simple=simple, robust=robust)
+            modules |= {one.__name__: one for one in (simple, robust)}
+        if not any(fakes.glob("*requests*")):
+            modules |= dict.fromkeys(requests.NAMES, requests.module(request))
+
+
+class _Tap:
+    """Lies between a bus and its device. One that is read is a sensor, and gets no orders."""
+
+    def __init__(
+        self, device: Any, note: Callable[[bytes], None], buses: set[Subject], *subjects: Subject
+    ) -> None:
+        self.write = _after(note, lambda data: device.write(data))
+        self.read = _after(lambda size: buses.update(subjects), lambda size: device.read(size))
+
+
+def _after(watch: Callable[..., object], function: Callable[..., Any]) -> Callable[..., Any]:
+    def call(*arguments: object) -> object:
+        watch(*arguments)
+        return function(*arguments)
+
+    return call
