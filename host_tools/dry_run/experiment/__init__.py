@@ -2,7 +2,7 @@
 
 A *play* is one call of a job (player.py) on a freshly started board (stage.py). witness.py records
 its effects as a `Trace`. comparison.py plays the job undisturbed first, and then again from each of
-its waits. roles.py says which of the differences matter.
+its waits. roles.py says which of the differences matter, and report.py tells them.
 """
 
 from host_tools.dry_run.experiment.comparison import Comparison

@@ -4,22 +4,22 @@ from collections.abc import Collection, Set
 from itertools import pairwise
 from statistics import median
 
-from host_tools.dry_run.app_code import Place
 from host_tools.dry_run.experiment.player import Job, Play
 from host_tools.dry_run.experiment.trace import EARLY_S, Event, Kind, Pulse, Subject, Trace
+from host_tools.dry_run.experiment.witness import DATA
 
 SIGNAL_S = 1  # A buzzer or a blinking LED keeps no level for longer.
 STEPS, STEP_S = 50, 0.02  # So many pulses that are shorter turn a motor.
-BUS_CHANGES = 4  # in one instant; two are enough in a driver
+BUS_CHANGES = 4  # in one instant
 
 
 class Roles:
-    """exempt: the subjects that are known to be harmless. own: the files that aren't drivers."""
+    """exempt: the subjects that are known to be harmless."""
 
     def __init__(
-        self, job: Job, plays: Collection[Play], exempt: Set[Subject], own: Set[str], led: Subject
+        self, job: Job, plays: Collection[Play], exempt: Set[Subject], led: Subject
     ) -> None:
-        self._job, self._exempt, self._own, self._led = job, exempt, own, led
+        self._job, self._exempt, self._led = job, exempt, led
         self._guarded = [
             pulse
             for play in plays
@@ -34,17 +34,19 @@ class Roles:
     def _matters(self, subject: Subject, play: Play) -> bool:
         events = play.trace.events[subject]
         match subject.kind:
-            case _ if self._exempt & {subject, subject._replace(register=None)}:
+            case _ if self._exempt & {subject, subject._replace(part=DATA)}:
                 return False
             case Kind.KEY:  # That is where a lasting job keeps its state.
                 return self._job.is_run
             case Kind.MESSAGE:
                 return self._is_order(events, play)
-            case Kind.REMOTE:  # No board sends the "off" of a run that is cut.
-                is_cut = self._job.is_run and not self._job.is_resumed
-                return is_cut and not self._guarded and len({one.value for one in events}) == 2
-            case Kind.PIN | Kind.PORT:
-                return not self._is_of_bus(events, play.trace)
+            case Kind.REMOTE:
+                return len({event.value for event in events}) == 2
+            case Kind.PORT:
+                holds = [pulse.held_s for pulse in play.trace.pulses(subject)]
+                return not _bursts(events) and max(holds, default=0) > SIGNAL_S
+            case Kind.PIN:
+                return not _is_of_bus(events, play.trace)
         return True
 
     def _is_order(self, events: list[Event], play: Play) -> bool:
@@ -55,19 +57,6 @@ class Roles:
         first = next(iter(play.waits.values()), None)
         is_greeting = not gaps and first and first.stack and events[0].at_s <= first.moment.utc
         return min(gaps, default=EARLY_S + 1) > EARLY_S and not is_greeting
-
-    def _is_of_bus(self, events: list[Event], trace: Trace) -> bool:
-        """Its data line may end at any level. The call that changes it has a clock's changes."""
-        calls = {_call(event) for event in events}
-        for other in trace.events.values():
-            is_driver = (
-                any(place.path not in self._own for place in other[0].stack[:1]) if other else 0
-            )
-            later = other[1 if is_driver else BUS_CHANGES - 1 :]
-            bursts = {_call(a) for a, b in zip(other, later, strict=False) if a.at_s == b.at_s}
-            if bursts & calls:
-                return True
-        return False
 
     def is_load(self, subject: Subject, pulses: list[Pulse], is_left_on: bool) -> bool:
         """Otherwise it may be a signal, or a guarded output may switch its supply."""
@@ -83,5 +72,13 @@ class Roles:
         return not self._guarded or any(pulse.is_whole for pulse in alone)
 
 
-def _call(event: Event) -> tuple[float, tuple[Place, ...]]:
-    return event.at_s, event.stack[1:]
+def _is_of_bus(events: list[Event], trace: Trace) -> bool:
+    """A data line may end at any level. The call that sets it also has a clock or a transfer."""
+    pins = (each for one, each in trace.events.items() if one.kind is Kind.PIN)
+    signs = [*trace.transfers, *(event for each in pins for event in _bursts(each))]
+    calls = {(event.at_s, event.stack[1:]) for event in signs if event.stack[1:]}
+    return bool(_bursts(events)) or all((one.at_s, one.stack[1:]) in calls for one in events)
+
+
+def _bursts(events: list[Event]) -> list[Event]:
+    return [a for a, b in zip(events, events[BUS_CHANGES - 1 :], strict=False) if a.at_s == b.at_s]

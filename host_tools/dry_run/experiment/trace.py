@@ -22,7 +22,7 @@ class Kind(Enum):
 class Subject(NamedTuple):
     kind: Kind
     name: str  # such as "pin 26"
-    register: int | None = None  # of a PORT
+    part: object = None  # a port's register, or one of a receiver's switches
 
     @property
     def is_action(self) -> bool:
@@ -58,10 +58,15 @@ class Pulse(NamedTuple):
 
 @dataclass
 class Trace:
-    """is_finished: nothing would follow after `end_s`. before: the levels at the job's start."""
+    """is_finished: nothing would follow after `end_s`. before: the levels at the job's start.
+
+    unchanged: where the job has first set a pin to the level that it had. transfers: by SPI.
+    """
 
     events: dict[Subject, list[Event]] = field(default_factory=lambda: defaultdict(list))
     before: dict[Subject, object] = field(default_factory=dict)
+    unchanged: dict[Subject, tuple[Place, ...]] = field(default_factory=dict)
+    transfers: set[Event] = field(default_factory=set)
     end_s: float = 0
     is_finished: bool = False
 

@@ -1,5 +1,6 @@
 """Records a job's effects during one boot: on pins, on devices, in the store and at servers."""
 
+import re
 from collections.abc import Callable
 from contextvars import ContextVar
 from errno import EHOSTUNREACH
@@ -19,6 +20,10 @@ from host_tools.virtual.library import requests
 IS_JOB = ContextVar("is_job", default=False)  # also in the tasks that the job starts
 SERVO_HZ, SERVO_DUTY = 60, 0.15  # at most
 PORT_BYTES = 3  # A longer write to an I2C device is data, as for a display.
+DATA = -1  # in place of a register: none of that device's is a port
+SWITCH = re.compile(
+    r"(?<![a-z])(on|off|open|closed?|true|false)(?![a-z])|^b?'[01]'$", re.IGNORECASE
+)
 REPEATABLE = "GET", "HEAD", "PUT", "DELETE"  # by RFC 9110, 9.2.2
 
 
@@ -34,7 +39,8 @@ class Witness:
         self._modulated: set[int] = set()  # the pins with PWM
         boot.board.pins.on_drive = self._note_pin
         boot.chip.show = _after(self._note_shown, boot.chip.show)  # type: ignore[method-assign]
-        boot.board.on_import["raft.app.data.shared"] = self._watch_store
+        for name in "raft.app.data.shared", "raft.app.settings.setting":
+            boot.board.on_import[name] = self._watch_store
         self._answer_as_servers()
 
     def now_s(self) -> float:
@@ -44,7 +50,10 @@ class Witness:
         events = self.trace.events[subject]
         if not self.has_begun:
             self.trace.before[subject] = level
-        elif level != (events[-1].value if events else self.trace.before.get(subject)):
+        elif level == (events[-1].value if events else self.trace.before.get(subject)):
+            if subject.kind is Kind.PIN and IS_JOB.get() and (stack := tuple(callers())):
+                self.trace.unchanged.setdefault(subject, stack)
+        else:
             events.append(Event(self.now_s(), level, tuple(callers()) if IS_JOB.get() else ()))
 
     def _note_action(self, kind: Kind, name: str, value: object) -> None:
@@ -52,9 +61,9 @@ class Witness:
             self.trace.events[Subject(kind, name)].append(Event(self.now_s(), value, stack))
 
     def _note_message(self, receiver: str, content: object, is_state: bool) -> None:
-        """It sets its receiver to a level, and may be an action too. One instant has one."""
-        if IS_JOB.get():
-            self.note_level(Subject(Kind.REMOTE, receiver), repr(content))
+        """One instant has one message. If it says "on" or "off", the rest names a switch."""
+        if IS_JOB.get() and (word := SWITCH.search(text := repr(content))):
+            self.note_level(Subject(Kind.REMOTE, receiver, SWITCH.sub("", text)), word[0])
         if not is_state:
             self._note_action(Kind.MESSAGE, f"a message to {receiver}", self.now_s())
 
@@ -74,25 +83,34 @@ class Witness:
             self.note_level(Subject(Kind.PWM, f"the DAC of pin {pin}"), value)
 
     def watch_devices(self) -> None:
-        """Call when they are wired."""
+        """Call when they are wired. One that is read is a sensor, apart from its registers."""
         circuit = self._boot.board.circuit
         for address, device in circuit.i2c.items():
             port = Subject(Kind.PORT, f"the I2C device 0x{address:02X}")
             circuit.i2c[address] = _Tap(device, partial(self._note_port, port), self._buses, port)
+        for bus, device in circuit.spi.items():
+            circuit.spi[bus] = _Tap(device, self._note_transfer, self._buses)
         for number, device in circuit.uart.items():
-            name = f"the device at UART {number}"
-            subjects = Subject(Kind.REMOTE, name), Subject(Kind.MESSAGE, f"a message to {name}")
-            note = partial(self._note_message, name, is_state=False)
+            switch = Subject(Kind.REMOTE, f"the device at UART {number}")
+            subjects = switch, Subject(Kind.MESSAGE, f"a message to {switch.name}")
+            note = partial(self._note_serial, *subjects)
             circuit.uart[number] = _Tap(device, note, self._buses, *subjects)
 
     def _note_port(self, port: Subject, data: bytes) -> None:
         """Of several bytes, the first selects a register."""
         if len(data) > PORT_BYTES:
-            self._buses.add(port)
+            self._buses.add(port._replace(part=DATA))
         else:
-            self.note_level(port._replace(register=data[0] if data[1:] else None), bytes(data))
+            self.note_level(port._replace(part=data[0] if data[1:] else None), bytes(data))
 
-    def _watch_store(self, boot: Boot, shared: Any) -> None:
+    def _note_transfer(self, data: bytes) -> None:
+        self.trace.transfers.add(Event(self.now_s(), None, tuple(callers())))
+
+    def _note_serial(self, switch: Subject, message: Subject, data: bytes) -> None:
+        self.note_level(switch, bytes(data))
+        self._note_action(message.kind, message.name, self.now_s())
+
+    def _watch_store(self, boot: Boot, firmware: Any) -> None:
         """A write is an action only if it may build on what the job has read of that key."""
 
         def note_read(key: bytes) -> None:
@@ -100,7 +118,8 @@ class Witness:
                 self._read_keys.add(key)
 
         def note_write(key: bytes, value: bytes = b"", ttl_s: object = None) -> None:
-            if key in self._read_keys:
+            is_time = value.isdigit() and abs(int(value) - self.now_s()) < 60
+            if key in self._read_keys and not is_time:
                 self._note_action(Kind.KEY, f"a change of the key {key.decode()!r}", value)
 
         def note_addition(key: bytes, delta: int) -> None:
@@ -113,9 +132,9 @@ class Witness:
             "put": note_write, "cas": lambda key, old, new: note_write(key, new),
             "delete": note_write, "add": note_addition,
         }  # fmt: skip
-        plain = shared.requests
+        plain = firmware.requests
         watched = {name: _after(watchers[name], getattr(plain, name)) for name in watchers}
-        shared.requests = module("requests", plain, **watched)
+        firmware.requests = module("requests", plain, **watched)
 
     def _answer_as_servers(self) -> None:
         """Unless the project has fakes for them."""
@@ -154,7 +173,7 @@ class Witness:
 
 
 class _Tap:
-    """Lies between a bus and its device. One that is read is a sensor, and gets no orders."""
+    """Lies between a bus and its device. A read adds those subjects to `buses`."""
 
     def __init__(
         self, device: Any, note: Callable[[bytes], None], buses: set[Subject], *subjects: Subject

@@ -179,8 +179,13 @@ SOUND = [
     daily("pass", 'node.output(25, "b", proof=18)\nnode.output(27, "b", proof=19, max_on_s=9)'),
     daily("print((node.utc() - 946728000) / 86400, node.utc() // 86400 + 2440587.5, 3e6 / 7)"),
     daily("print(node.utc() + round(2.5 * 60), machine.ADC(machine.Pin(34)).read())"),
-    daily("machine.lightsleep(100)\nrelay.on()\nprint(machine.Pin(26).value())"),
-    daily("relay.on()", "machine.Pin(26, machine.Pin.OUT, value=0)\nmachine.Timer(0, period=9)"),
+    daily(
+        "machine.lightsleep(100)\nrelay.on()\nprint(machine.Pin(26).value())\nawait run.sleep(1)"
+    ),
+    daily(
+        "relay.on(); await run.sleep(1)",
+        "machine.Pin(26, machine.Pin.OUT, value=0)\nmachine.Timer(0, period=9)",
+    ),
     "machine.Timer(2, period=99)\n@node.schedule('a', at='06:00')\nasync def water(run): pass",
     ONCE + "    await asyncio.Event().wait()",
     ONCE.replace('"a")\nasync', '"a", rotate=True)\nasync'),
@@ -200,7 +205,7 @@ SOUND = [
     daily("try: unicode\nexcept NameError: pass"),
     daily("machine.I2C(0).writeto(0x3C, b'ab')"),
     daily("machine.mem32[0x3FF480D4] = 0\nprint(machine.mem8[0])"),
-    daily("if enabled and enabled == True: relay.on()", "enabled = node.setting('on', True)"),
+    daily("if enabled and enabled == True: print(1)", "enabled = node.setting('on', True)"),
     daily("if done: done()", "done = relay.off if node.id else None"),
     daily("if node.id == 250: probe.convert_temp()", f"import dht, ds18x20\n{TWO_KINDS}"),
     daily("pass", f"import {', '.join(sorted(BUILT_IN))}, umqtt.robust, ussl, urequests"),

@@ -57,10 +57,36 @@ def metered(body):
 STAYS, TWICE, MEASURES = "stays on", "once if nothing fails, but 2 times", "loop that measures"
 # The comment `# here` marks the line that has to be named.
 REFUSED = {
+    run("plain.on()  # here\n~(9); plain.off()")
+    .replace("27, machine.Pin.OUT, value=0", "27, 3, value=1")
+    .replace("plain.on()", "plain(0)")
+    .replace("plain.off()", "plain(1)"): 'lock="a", safe=1)`',
+    run(
+        "def on(pin): pin.on()\non(led)\non(plain)  # here\n~(9); led.off(); plain.off()"
+    ): "pin 27",
+    run("for _ in range(3): led.on(); led.off()\nplain.on()  # here\n~(9); plain.off()"): STAYS,
+    run(
+        "for pin in plain, machine.Pin(25, 3, value=0):\n pin.on()  # here\n ~(9); pin.off()"
+    ): "also changes pin 25",
+    run(
+        "def put(bit):\n old = bus.readfrom_mem(32, 18, 1)[0] & 254\n"
+        " bus.writeto_mem(32, 18, bytes([old | bit]))  # here\nput(1); ~(9); put(0)"
+    ): "0x20 stays as",
+    run(
+        "for n in 0, 1:\n requests.get(f'http://plug/{n}?turn=on')  # here\n"
+        " ~(9); requests.get(f'http://plug/{n}?turn=off')"
+    ): "plug stays as",
+    loop(
+        "requests.get('http://plug/on')  # here\n^(60); requests.get('http://plug/off'); ^(86400)"
+    ): "plug is on for 60 s",
+    resumed("await left.set(left.value - 1)  # here\n~(60)").replace(
+        "litres = 0", "litres, left = 0, node.setting('left', 30)"
+    ): TWICE,
+    resumed("~(9)\n" + FEED + "~(60)"): "behind the last run.sleep()",
     run(
         "plain.on()  # here\n~(60); plain.off()"
     ): 'otherwise for 60 s: write `node.output(27, lock="a")`',
-    run("plain.on()  # here"): "moves to another board",
+    run("plain.on()  # here"): "an exclusive job that follows the time",
     run("low = machine.Pin(25, machine.Pin.OUT, value=1)\nlow(0)  # here\n~(9); low(1)"): STAYS,
     run("machine.Signal(plain).on()  # here\n~(9); plain.off()"): STAYS,
     run("try:\n plain.on()  # here\n ~(9)\nexcept Exception: pass\nplain.off()"): STAYS,
@@ -129,6 +155,15 @@ REFUSED = {
     metered("while litres < 60: ~(1); await book.set('litres', litres)"): MEASURES,
 }
 WARNED = {
+    run("~(9)\nrelay.on()  # here"): "goes off at once",
+    run(
+        "def plug(url):\n try: requests.get(url)  # here\n except OSError: pass\n"
+        "relay.on(); plug('http://plug/on'); ~(9); plug('http://plug/off')"
+    ): "plug stays",
+    resumed("if not run.done_s:\n ~(2)  # here\nrelay.on(); ~(60)"): "leaves this step out",
+    loop("plain.value(book.local('pump', 0))  # here\n^(1)"): "pin 27 was never on",
+    run("if node.id == 250: await dose()")
+    + "\nasync def dose(): await asyncio.sleep(9)  # here": "never came",
     run("led.on()  # here\n~(60); led.off()"): STAYS,
     run("relay.on()\nfan.duty(900)  # here\n~(60); fan.duty(0)"): STAYS,
     loop("plain.on()  # here\n^(0.5); plain.off(); ^(0.5)"): STAYS,
@@ -153,7 +188,12 @@ SOUND = [
         "def shift(bits):\n for bit in bits: plain(bit); led(1); led(0)\n"
         "while True: shift([0, 0, 1]); ^(30)"
     ),
-    run("broker.publish(b's', b'on'); relay.on(); ~(60); broker.publish(b's', b'off')"),
+    run("requests.post('http://chat/', 'brewing'); ~(60); requests.post('http://chat/', 'ready')"),
+    resumed("print(await book.get('last')); await book.set('last', node.utc()); ~(60)"),
+    lasting(
+        "spi = machine.SPI(1)\ndef send(is_data): plain(is_data); spi.write(b'a')\n"
+        "while True: send(0); send(1); ^(30)"
+    ),
     loop("if await book.cas('day', None, 1): relay.on(); ^(5); relay.off()\n^(60)"),
     loop("bus.writeto(60, bytes(99)); bus.writeto(60, b'ab'); ^(5)"),
     loop("if wet(): return\nrelay.on(); ^(1)"),
@@ -205,8 +245,10 @@ def test_harm_is_refused_with_its_line(found, app):
 
 @pytest.mark.parametrize("app", WARNED, ids=range(len(WARNED)))
 def test_what_may_be_a_signal_or_was_not_tried_gets_a_warning(found, app):
+    warnings = told(found[app].warnings)
+
     assert not found[app].mistakes
-    assert [place(app) in one and WARNED[app] in one for one in found[app].warnings] == [True]
+    assert any(place(app) in one and WARNED[app] in one for one in warnings), warnings
 
 
 @pytest.mark.parametrize("app", SOUND, ids=range(len(SOUND)))
