@@ -10,6 +10,7 @@ from host_tools.raftlib import leads, ledger
 from host_tools.text import listed
 
 OVERLAP = "a takeover cuts a run whose sleeps overlap: await one run.sleep() after the other"
+EMPTY = "a takeover cuts the run, since a step with repeat=True has no output on: drop that mark"
 UNMARKED = (
     "a takeover cuts the run, since the time before it switches {pins} on may be a lead time: give "
     "the run.sleep() before that repeat=True if it is one, or else repeat=False"
@@ -61,7 +62,7 @@ class Takeovers:
         joined, gone = mask & ~self._mask, self._mask & ~mask
         if obstacle and obstacle != self._obstacle:
             text, pins = (CHANGED, gone) if obstacle == leads.CHANGED else (UNMARKED, joined)
-            self.warnings.add(text.format(pins=_named(pins or mask)))
+            self.warnings.add(text.format(pins=_named(pins or mask)) if pins or mask else EMPTY)
         self._mask, self._obstacle = mask, obstacle
 
     def _costs_too_much(self, mask: int, repeat: bool | None) -> bool:

@@ -32,6 +32,7 @@ RUNNABLE = [
     ("for one in a, b, c: await hold(run, one)", UNMARKED),
     ("for one in a, b, c: await hold(run, one, 12); one.off()", ""),
     ("b.on(); c.on(); ~(1, False); a.on(); ~(3, True); b.off(); ~(3)", CHANGED),
+    ("~(1, True); a.on(); ~(3)", "has no output on"),
     ("await asyncio.gather(hold(run, a), hold(run, b))", "overlap"),
     ("n = 0\nwhile n < long_s(): a.on(); ~(1); n += 1", ""),
 ]
