@@ -61,6 +61,7 @@ class Report:
         elif subject.kind is Kind.PIN and job.method != "leader_only":
             pin, lock = subject.name.split()[-1], job.options.get("lock") or job.name
             remedy = GUARD.format(pin=pin, lock=lock, safe=", safe=1" * (rest == 1))
+            remedy += ", value(0) for its off(), and value(1) for its on()" * (rest == 1)
             remedy += ", with safe=1 if low means on" * (rest == 0 and not pulse.is_whole)
         is_plain = subject.kind in (Kind.PIN, Kind.PWM)
         state = "stays on" if is_plain else "stays as this line sets it"

@@ -68,7 +68,9 @@ class Roles:
             return True
         if subject == self._led or median(holds or [0]) <= SIGNAL_S:
             return False
-        alone = (one for one in pulses if not any(map(one.overlaps, self._guarded)))
+        # A plain pin needs no such supply, since it could be guarded itself.
+        supplies = self._guarded * (subject.kind is not Kind.PIN)
+        alone = (one for one in pulses if not any(map(one.overlaps, supplies)))
         return not self._guarded or any(pulse.is_whole for pulse in alone)
 
 
@@ -76,8 +78,8 @@ def _is_of_bus(events: list[Event], trace: Trace) -> bool:
     """A data line may end at any level. The call that sets it also has a clock or a transfer."""
     pins = (each for one, each in trace.events.items() if one.kind is Kind.PIN)
     signs = [*trace.transfers, *(event for each in pins for event in _bursts(each))]
-    calls = {(event.at_s, event.stack[1:]) for event in signs if event.stack[1:]}
-    return bool(_bursts(events)) or all((one.at_s, one.stack[1:]) in calls for one in events)
+    calls = {(event.at_s, event.stack[-1:]) for event in signs if event.stack[1:]}
+    return bool(_bursts(events)) or all((one.at_s, one.stack[-1:]) in calls for one in events)
 
 
 def _bursts(events: list[Event]) -> list[Event]:

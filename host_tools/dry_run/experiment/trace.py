@@ -22,7 +22,7 @@ class Kind(Enum):
 class Subject(NamedTuple):
     kind: Kind
     name: str  # such as "pin 26"
-    part: object = None  # a port's register, or one of a receiver's switches
+    part: object = None  # a port's register, or a receiver's switch or path
 
     @property
     def is_action(self) -> bool:

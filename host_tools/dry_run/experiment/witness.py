@@ -56,16 +56,17 @@ class Witness:
         else:
             events.append(Event(self.now_s(), level, tuple(callers()) if IS_JOB.get() else ()))
 
-    def _note_action(self, kind: Kind, name: str, value: object) -> None:
+    def _note_action(self, subject: Subject, value: object) -> None:
         if IS_JOB.get() and (stack := tuple(callers())):
-            self.trace.events[Subject(kind, name)].append(Event(self.now_s(), value, stack))
+            self.trace.events[subject].append(Event(self.now_s(), value, stack))
 
-    def _note_message(self, receiver: str, content: object, is_state: bool) -> None:
+    def _note_message(self, receiver: str, path: str, content: object, is_state: bool) -> None:
         """One instant has one message. If it says "on" or "off", the rest names a switch."""
-        if IS_JOB.get() and (word := SWITCH.search(text := repr(content))):
-            self.note_level(Subject(Kind.REMOTE, receiver, SWITCH.sub("", text)), word[0])
+        text = repr(content)
+        if IS_JOB.get() and (words := [word[0] for word in SWITCH.finditer(text)]):
+            self.note_level(Subject(Kind.REMOTE, receiver, SWITCH.sub("", text)), " ".join(words))
         if not is_state:
-            self._note_action(Kind.MESSAGE, f"a message to {receiver}", self.now_s())
+            self._note_action(Subject(Kind.MESSAGE, f"a message to {receiver}", path), self.now_s())
 
     def _note_pin(self, pin: int, level: int | None) -> None:
         outputs = self._boot.board.circuit.outputs
@@ -83,18 +84,26 @@ class Witness:
             self.note_level(Subject(Kind.PWM, f"the DAC of pin {pin}"), value)
 
     def watch_devices(self) -> None:
-        """Call when they are wired. One that is read is a sensor, apart from its registers."""
+        """Call when they are wired."""
         circuit = self._boot.board.circuit
         for address, device in circuit.i2c.items():
             port = Subject(Kind.PORT, f"the I2C device 0x{address:02X}")
-            circuit.i2c[address] = _Tap(device, partial(self._note_port, port), self._buses, port)
+            notes = partial(self._note_port, port), partial(self._forget_selection, port)
+            circuit.i2c[address] = _Tap(device, *notes)
         for bus, device in circuit.spi.items():
-            circuit.spi[bus] = _Tap(device, self._note_transfer, self._buses)
+            circuit.spi[bus] = _Tap(device, self._note_transfer, lambda: None)
         for number, device in circuit.uart.items():
             switch = Subject(Kind.REMOTE, f"the device at UART {number}")
             subjects = switch, Subject(Kind.MESSAGE, f"a message to {switch.name}")
-            note = partial(self._note_serial, *subjects)
-            circuit.uart[number] = _Tap(device, note, self._buses, *subjects)
+            note_sensor = partial(self._buses.update, subjects)
+            circuit.uart[number] = _Tap(device, partial(self._note_serial, *subjects), note_sensor)
+
+    def _forget_selection(self, port: Subject) -> None:
+        """A byte that the same function writes just before a read only selects a register."""
+        events, stack = self.trace.events[port], tuple(callers())
+        if events and events[-1].at_s == self.now_s():
+            if events[-1].stack[1:] == stack[1:] and events[-1].stack <= stack:
+                events.pop()
 
     def _note_port(self, port: Subject, data: bytes) -> None:
         """Of several bytes, the first selects a register."""
@@ -108,7 +117,7 @@ class Witness:
 
     def _note_serial(self, switch: Subject, message: Subject, data: bytes) -> None:
         self.note_level(switch, bytes(data))
-        self._note_action(message.kind, message.name, self.now_s())
+        self._note_action(message, self.now_s())
 
     def _watch_store(self, boot: Boot, firmware: Any) -> None:
         """A write is an action only if it may build on what the job has read of that key."""
@@ -120,12 +129,12 @@ class Witness:
         def note_write(key: bytes, value: bytes = b"", ttl_s: object = None) -> None:
             is_time = value.isdigit() and abs(int(value) - self.now_s()) < 60
             if key in self._read_keys and not is_time:
-                self._note_action(Kind.KEY, f"a change of the key {key.decode()!r}", value)
+                self._note_action(Subject(Kind.KEY, f"a change of the key {key.decode()!r}"), value)
 
         def note_addition(key: bytes, delta: int) -> None:
             if delta:
                 name = f"an addition to the counter {key.decode()!r}"
-                self._note_action(Kind.COUNTER, name, object())
+                self._note_action(Subject(Kind.COUNTER, name), object())
 
         watchers: dict[str, Callable[..., None]] = {
             "get_query": note_read, "own_value": lambda node, key: note_read(key),
@@ -148,14 +157,15 @@ class Witness:
         ) -> None:
             reach()
             text = topic if isinstance(topic, str) else topic.decode(errors="replace")
-            self._note_message(f"the topic {text!r}", msg, retain)
+            self._note_message(f"the topic {text!r}", "", msg, retain)
 
         def request(
             method: str, url: str, data: object = None, json: object = None, **named: object
         ) -> requests.Response:
             reach()
-            host = str(urlsplit(url).hostname)  # The rest of the address may hold a token.
-            self._note_message(host, (url, data, json), method in REPEATABLE)
+            parts = urlsplit(url)  # Only its host is shown, since the rest may hold a token.
+            content = url, data, json
+            self._note_message(str(parts.hostname), parts.path, content, method in REPEATABLE)
             return requests.Response(200, b"OK", {}, b"{}")
 
         calls = dict.fromkeys(
@@ -173,13 +183,13 @@ class Witness:
 
 
 class _Tap:
-    """Lies between a bus and its device. A read adds those subjects to `buses`."""
+    """Lies between a bus and its device."""
 
     def __init__(
-        self, device: Any, note: Callable[[bytes], None], buses: set[Subject], *subjects: Subject
+        self, device: Any, on_write: Callable[[bytes], None], on_read: Callable[[], None]
     ) -> None:
-        self.write = _after(note, lambda data: device.write(data))
-        self.read = _after(lambda size: buses.update(subjects), lambda size: device.read(size))
+        self.write = _after(on_write, lambda data: device.write(data))
+        self.read = _after(lambda size: on_read(), lambda size: device.read(size))
 
 
 def _after(watch: Callable[..., object], function: Callable[..., Any]) -> Callable[..., Any]:

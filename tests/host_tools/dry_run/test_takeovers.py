@@ -57,10 +57,21 @@ def metered(body):
 STAYS, TWICE, MEASURES = "stays on", "once if nothing fails, but 2 times", "loop that measures"
 # The comment `# here` marks the line that has to be named.
 REFUSED = {
+    run("relay.on()\nplain.on()  # here\n~(9); plain.off()"): STAYS,
+    run(
+        "def put(bit):\n old = bus.readfrom(32, 1)[0] & 254\n"
+        " bus.writeto(32, bytes([old | bit]))  # here\nput(1); ~(9); put(0)"
+    ): "0x20 stays as",
+    run(
+        "requests.get('http://plug/?on=true')  # here\n~(9); requests.get('http://plug/?on=false')"
+    ): "plug stays as",
+    resumed(
+        "requests.post('http://box/feed')  # here\n~(60); requests.post('http://box/photo')"
+    ): TWICE,
     run("plain.on()  # here\n~(9); plain.off()")
     .replace("27, machine.Pin.OUT, value=0", "27, 3, value=1")
     .replace("plain.on()", "plain(0)")
-    .replace("plain.off()", "plain(1)"): 'lock="a", safe=1)`',
+    .replace("plain.off()", "plain(1)"): "safe=1)` in place of its Pin, value(0) for its off()",
     run(
         "def on(pin): pin.on()\non(led)\non(plain)  # here\n~(9); led.off(); plain.off()"
     ): "pin 27",
@@ -171,6 +182,11 @@ WARNED = {
     loop("if node.id == 250: ^(9)  # here\nrelay.on(); ^(1)"): "never came to this wait",
 }
 SOUND = [
+    loop("bus.readfrom_mem(64, 1, 2); ^(5); bus.readfrom_mem(64, 2, 2); ^(9)"),
+    run(
+        "def tick(): led(1); led(0); led(1); led(0)\ndef show(level): plain(level); tick()\n"
+        "show(1); relay.on(); ~(9); show(0)"
+    ),
     run("try: plain.on(); ~(60)\nfinally: plain.off()"),
     run("plain.on(); machine.Timer(0, mode=0, period=9000, callback=lambda _: plain.off()); ~(60)"),
     run("plain.on(); time.sleep(0.1); plain.off(); relay.on(); ~(60)"),
