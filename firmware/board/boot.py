@@ -149,21 +149,19 @@ def radio(folder):
         machine.freq(settings["board"]["cpu_mhz"] * 1000000)
     from board.radio.wifi import Wifi
 
-    if WAKES_LATE:  # on a board
-        from board.memory.heap_loan import idf_free, size_heap
-
     events = Events(node, writer(settings))
-    wifi = Wifi(
-        ssid, password, "raft-%d" % node, events, settings.get("board", {}).get("txpower", 0)
-    )
-    # At once: frames that arrive, and the joining itself, would soon pass for a lack of memory.
-    free = idf_free() if WAKES_LATE else 0
     if "deployed" in settings:
         # Before the node is loaded: the host needs the mark to decode its tracebacks.
         events("start", deployed=settings["deployed"])
-    if WAKES_LATE:
-        wifi.anchor = size_heap(settings, wifi, free)  # type: ignore[attr-defined]
-    return wifi
+
+    def lend(wifi: Wifi) -> None:
+        if WAKES_LATE:  # on a board
+            from board.memory.heap_loan import size_heap
+
+            wifi.anchor = size_heap(settings, wifi)  # type: ignore[attr-defined]
+
+    tx_dbm = settings.get("board", {}).get("txpower", 0)
+    return Wifi(ssid, password, "raft-%d" % node, events, tx_dbm, lend)
 
 
 def writer(settings):

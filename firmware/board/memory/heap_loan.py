@@ -20,15 +20,11 @@ HALVINGS = 24
 ANCHOR_ITEMS = 8  # MicroPython takes an area for empty if only its first 16 bytes are in use
 
 
-def idf_free() -> int:
-    return sum([region[1] for region in esp32.idf_heap_info(esp32.HEAP_DATA)])
-
-
-def size_heap(settings: dict, wifi, free: int) -> list | None:
+def size_heap(settings: dict, wifi) -> list | None:
     """Add the plan's gain and loan to the heap, as far as the radio can spare them.
 
-    free: of ESP-IDF's heap, as the radio began to join. Returns an object in the new area, or None
-    if there is none. The caller must keep that, because MicroPython gives back an empty area.
+    Returns an object in the new area, or None if there is none. The caller must keep that object,
+    because MicroPython gives back an area that is empty.
     """
     if HAS_PSRAM:
         return _widen()
@@ -41,8 +37,7 @@ def size_heap(settings: dict, wifi, free: int) -> list | None:
         wanted += gain
     elif gain:  # it was flashed with a stock image after its deployment
         wifi.events("no_loan", bytes=gain)
-    kept = JOINING_BYTES + max(RADIO_BYTES, _bytes(settings, "radio_bytes"))
-    return _borrow(wanted, free - kept, wifi)
+    return _borrow(wanted, max(RADIO_BYTES, _bytes(settings, "radio_bytes")), wifi)
 
 
 def _bytes(settings: dict, key: str) -> int:
@@ -50,12 +45,13 @@ def _bytes(settings: dict, key: str) -> int:
     return settings[key] if isinstance(settings.get(key), int) else 0
 
 
-def _borrow(wanted: int, spare: int, wifi) -> list | None:
-    """spare: the bytes of ESP-IDF's heap that the radio won't need."""
+def _borrow(wanted: int, kept: int, wifi) -> list | None:
+    """kept: the bytes that the radio needs once the node runs."""
     gc.collect()
     largest = _largest()
+    free = sum([region[1] for region in esp32.idf_heap_info(esp32.HEAP_DATA)])
     heap = gc.mem_alloc() + gc.mem_free() - largest
-    block = min(largest, spare) // BLOCK_STEP * BLOCK_STEP
+    block = min(largest, free - JOINING_BYTES - kept) // BLOCK_STEP * BLOCK_STEP
     loan = min(wanted, area_in(block) - GROWN_BYTES // 2)
     if loan < wanted and machine.reset_cause() == machine.SOFT_RESET:
         _reset(wifi.events)

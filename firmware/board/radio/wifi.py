@@ -35,7 +35,7 @@ class Wifi:
     scan_pause_ms = 0  # see strongest.py
     failures, is_power_on_trial = 0, False
 
-    def __init__(self, ssid, password, hostname, events, tx_dbm=0):
+    def __init__(self, ssid, password, hostname, events, tx_dbm=0, on_active=None):
         self.is_up = False
         self.reason = ""
         self.has_joined = False
@@ -53,6 +53,8 @@ class Wifi:
         # After a soft reset the radio is still on, perhaps in another network: `run` leaves that.
         self._is_joining = not self.wlan.active()  # type: ignore[func-returns-value, unused-ignore]
         self.wlan.active(True)  # now, while there is the memory for it
+        if on_active:  # Once it joins, each frame that arrives may split its largest free block.
+            on_active(self)
         try:
             if self._is_joining:
                 self._set_up()
