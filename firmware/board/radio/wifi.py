@@ -29,6 +29,7 @@ class Wifi:
     time. wlan: the station. node: the board's, once there is one. pause(ms): is awaited before each
     attempt but the first. tx_dbm: the configured transmit power, or 0. bssid: the access point for
     the next attempt, or None for any. failures: attempts in a row, as retry.py counts them.
+    on_active: gets this object once the radio is on, before it joins.
     """
 
     bssid = None
