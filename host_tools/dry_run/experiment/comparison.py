@@ -14,7 +14,7 @@ from host_tools.toolchain.apps.app_folder import APPS
 
 HARMLESS = re.compile(r"#.*takeover: *harmless", re.IGNORECASE)
 INPUTS = Inputs(0.5, None), Inputs(0.95, 1), Inputs(0.05, 0)
-FAST_PULSES = 50  # in each round, for a meter that counts thousands
+FASTER, MAX_PULSES = 50, 2500  # A meter may count hundreds for each litre.
 MORE = 1.25  # times the undisturbed amount is a repetition,
 SLACK_S, SLACK_ROUNDS = 0.1, 3  # beyond these. A loop sees its sensor a few rounds late.
 LONG_ROUNDS = 8000  # to see whether a loop with short sleeps comes round within EARLY_S
@@ -72,7 +72,8 @@ class Comparison:
                 seen.add(course)
                 self._plays[inputs] = play
                 if job.is_resumed and play.has_handlers and not play.trace.is_finished:
-                    pending += [inputs._replace(pulses=FAST_PULSES)] * (inputs.pulses == 1)
+                    faster = inputs._replace(pulses=FASTER * inputs.pulses)
+                    pending += [faster] * (faster.pulses <= MAX_PULSES)
             if not play.has_inputs:
                 break
         return found

@@ -333,8 +333,8 @@ class Player:
         self._flow += is_on
         self._set_inputs(is_on and self._flow % 2 == 1)
         for trigger, handler, pin in [*self._boot.chip.handlers.values()] * is_on:
-            for _ in range(self._inputs.pulses if handler and trigger & (RISING | FALLING) else 0):
-                self._boot.loop.call_soon(handler, pin)
+            if handler and trigger & (RISING | FALLING):
+                self._boot.loop.call_soon(list, map(handler, [pin] * self._inputs.pulses))
         self._catch_up()
 
 

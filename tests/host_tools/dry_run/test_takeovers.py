@@ -159,6 +159,7 @@ REFUSED = {
     resumed("line.write(b'DOSE')  # here\n~(60)"): "UART 2",
     metered("start = litres\nwhile litres - start < 60: ~(1)"): MEASURES,
     metered("while litres < 4500: ~(1)"): MEASURES,
+    metered("while litres / 450 < 80: ~(1)"): MEASURES,
     metered("for _ in range(600):\n ~(1)\n if litres > 60: break"): MEASURES,
     metered("goal = tank.read() + 400\nwhile tank.read() < goal: ~(1)"): MEASURES,
     metered("n = old = 0\nwhile n < 30:\n ~(1); n += wet() != old; old = wet()"): MEASURES,
