@@ -57,9 +57,8 @@ def warnings(described: Cluster, is_flashing: bool) -> list[str]:
     """What is doubtful about the apps. Errors are left to each node's job."""
     with suppress(BuildError, FileError):
         if any(map(described.app_of, described.everyone.values())):
-            return [
-                *dict.fromkeys(note for *_, own in builds(described, is_flashing) for note in own)
-            ]
+            notes = (note for build in builds(described, is_flashing) for note in build.notes)
+            return [*dict.fromkeys(notes)]
     return []
 
 
