@@ -54,6 +54,9 @@ class Comparison:
             waits = (play.last_waits if play.trace.is_finished else play.waits).values()
             for wait in waits:
                 self._cut_off(inputs, wait, [one for one in subjects if one in wait.sizes])
+                self._leave_tasks(inputs, wait)
+            if job.is_run and not job.is_resumed and (latch := self._roles.latch(play)):
+                self._report.left_open(*latch)
             for wait in reversed(waits):  # The later ones repeat more.
                 if job.is_resumed and wait.stack or not job.is_run:
                     self._take_over(inputs, wait, [one for one in subjects if one in wait.sizes])
@@ -90,6 +93,19 @@ class Comparison:
                     is_load = self._roles.is_load(subject, usual.pulses(subject), True)
                     self._report.left_on(subject, wait, pulse, usual.rest(subject), is_load)
 
+    def _leave_tasks(self, inputs: Inputs, wait: Wait) -> None:
+        """A run may switch a load by a variable, which a task or a timer follows."""
+        play, usual = self._plays[inputs], self._plays[inputs].trace
+        others = {one for one in usual.before if one.kind in (Kind.PIN, Kind.PWM)}
+        others -= {*usual.subjects(), *usual.lingering, *self._left_on}
+        if others and play.has_tasks and usual.is_finished and self._job.is_run and wait.stack:
+            after = self._stage.play(self._job.name, inputs, cut_at=wait.number)[1].trace
+            for subject, event in after.lingering.items():
+                if subject in others and not self._marked.intersection(event.stack):
+                    self._left_on.add(subject)
+                    is_load = self._roles.is_load(subject, [Pulse(event, 0, False, math.inf)], True)
+                    self._report.left_to_task(subject, wait, event, is_load)
+
     def _can_stay_on(self, subject: Subject) -> bool:
         if subject.kind is Kind.GUARDED or subject.is_action or subject in self._left_on:
             return False
@@ -120,9 +136,8 @@ class Comparison:
             seen = Amount(subject, both.pulses(subject, usual))
             excess = self._excess(subject, wait, longer, seen)
             if excess and not _reaches(longer, until_s := excess.end_s + EARLY_S):
-                longer = self._stage.play(name, inputs, rounds=LONG_ROUNDS, until_s=until_s)[
-                    1
-                ].trace
+                _, again = self._stage.play(name, inputs, rounds=LONG_ROUNDS, until_s=until_s)
+                longer = again.trace
                 excess = self._excess(subject, wait, longer, seen)
             if excess:
                 # A job may rightly give up on a device that is silent here.

@@ -33,6 +33,7 @@ DAY_S = 25 * 3600  # for which a lasting job is followed beyond its last new wai
 LATE_SHARE, LATEST_S = 0.9, 600  # of a wait, at which it is interrupted
 TAKEOVER_S = 10
 DRIFT, MAX_DRIFT = 0.002, 0.45  # of an analog input's range: in each round, and in all
+LAST_TURNS = 4
 CATCH_UPS = 10  # A task may block in each of its turns.
 STORE_S, LOCK_S, GLANCE_S = 0.3, 12, 0.02  # simulated, for a job that isn't asleep
 
@@ -95,6 +96,7 @@ class Play:
     reached: set[Place] = field(default_factory=set)  # the lines of its sleeps, and their callers
     has_inputs: bool = False  # whether others might lead elsewhere
     has_handlers: bool = False
+    has_tasks: bool = False  # or timers, which may act for the job
     was_silent: bool = False  # whether a device hasn't replied as a real one might
 
 
@@ -224,12 +226,15 @@ class Player:
             if number == cut_at:
                 self._cut_off()
                 self._simulation.run(LOCK_S, self._task.done)
-            self._skip(DAY_S)  # A timer or a task may clean up after it.
-            self._catch_up()
+            witness.has_ended = True
+            for _ in range(LAST_TURNS):  # A timer or a task may clean up after it, or go on.
+                self._skip(DAY_S / LAST_TURNS)
+                self._catch_up()
         play.trace.end_s, witness.trace = witness.now_s(), Trace()
         readings = getattr(self._boot.node, "readings", None)
         play.has_inputs = bool(self._boot.board.circuit.used or readings or self._switches)
         play.has_handlers = bool(self._boot.chip.handlers)
+        play.has_tasks = bool(clock.sleeps or self._boot.chip.alarms)
         play.was_silent = self._around.reliance == Reliance.SILENCE
         return play
 

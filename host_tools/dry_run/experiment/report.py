@@ -72,6 +72,22 @@ class Report:
         text = f"{subject.name} {state} for ever if the job {when}, {otherwise}: {remedy}"
         self._add(subject, pulse.start, text, is_certain)
 
+    def left_to_task(self, subject: Subject, wait: Wait, event: Event, is_certain: bool) -> None:
+        text = (
+            f"this line keeps {subject.name} on for ever if the job is interrupted "
+            f"{self._at(wait)}, and otherwise not: reset the job's variable in `finally:`, or let "
+            "the job switch a node.output()"
+        )
+        self._add(subject, event, text, is_certain)
+
+    def left_open(self, sets: Subject, resets: Subject, event: Event) -> None:
+        text = (
+            f"a pulse on {resets.name} follows this one on {sets.name}, but never if the run is "
+            "cut, so a latching valve would stay open: put a normally closed valve in series, on "
+            "a node.output() that the run keeps on"
+        )
+        self._add(sets, event, text, True)
+
     def repeated(
         self, subject: Subject, wait: Wait, event: Event, amounts: tuple[float, float],
         is_first: bool, is_certain: bool,

@@ -10,6 +10,7 @@ from host_tools.dry_run.experiment.witness import DATA
 
 SIGNAL_S = 1  # A buzzer or a blinking LED keeps no level for longer.
 STEPS, STEP_S = 50, 0.02  # So many pulses that are shorter turn a motor.
+LATCHED_S = 10  # between two such pulses, for which the first has probably left something on
 BUS_CHANGES = 4  # in one instant
 
 
@@ -57,6 +58,16 @@ class Roles:
         first = next(iter(play.waits.values()), None)
         is_greeting = not gaps and first and first.stack and events[0].at_s <= first.moment.utc
         return min(gaps, default=EARLY_S + 1) > EARLY_S and not is_greeting
+
+    def latch(self, play: Play) -> tuple[Subject, Subject, Event] | None:
+        """The outputs that set and reset a latching load, and the event that sets it."""
+        coils = [one for one in self.compared(play) if one.kind is Kind.GUARDED]
+        pulses = [(pulse, one) for one in coils for pulse in play.trace.pulses(one)]
+        if len(coils) == len(pulses) == 2 and all(p.length_s <= SIGNAL_S for p, _ in pulses):
+            (first, sets), (second, resets) = sorted(pulses, key=lambda one: one[0].end_s)
+            if second.start.at_s - first.end_s > LATCHED_S:
+                return sets, resets, first.start
+        return None
 
     def is_load(self, subject: Subject, pulses: list[Pulse], is_left_on: bool) -> bool:
         """Otherwise it may be a signal, or a guarded output may switch its supply."""

@@ -61,12 +61,14 @@ class Trace:
     """is_finished: nothing would follow after `end_s`. before: the levels at the job's start.
 
     unchanged: where the job has first set a pin to the level that it had. transfers: by SPI.
+    lingering: where a task or a timer has switched something on after the job's end.
     """
 
     events: dict[Subject, list[Event]] = field(default_factory=lambda: defaultdict(list))
     before: dict[Subject, object] = field(default_factory=dict)
     unchanged: dict[Subject, tuple[Place, ...]] = field(default_factory=dict)
     transfers: set[Event] = field(default_factory=set)
+    lingering: dict[Subject, Event] = field(default_factory=dict)
     end_s: float = 0
     is_finished: bool = False
 

@@ -33,6 +33,7 @@ class Witness:
     def __init__(self, boot: Boot, buses: set[Subject]) -> None:
         self.trace = Trace()
         self.has_begun = False  # Until then, a level only says where the job has found it.
+        self.has_ended = False
         self.is_online = True
         self._boot, self._buses = boot, buses
         self._read_keys: set[bytes] = set()
@@ -48,6 +49,8 @@ class Witness:
 
     def note_level(self, subject: Subject, level: object) -> None:
         events = self.trace.events[subject]
+        if self.has_ended and level not in (self.trace.before.get(subject, 0), None):
+            self.trace.lingering.setdefault(subject, Event(self.now_s(), level, tuple(callers())))
         if not self.has_begun:
             self.trace.before[subject] = level
         elif level == (events[-1].value if events else self.trace.before.get(subject)):

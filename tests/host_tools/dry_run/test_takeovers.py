@@ -54,9 +54,23 @@ def metered(body):
     return resumed(f"relay.on()  # here\n{body}")
 
 
+def followed(body, line="plain(wanted)  # here"):
+    """A task runs that line again and again."""
+    task = f"@node.task\nasync def follow():\n while True:\n  {line}\n  await asyncio.sleep(0.2)"
+    return run(f"global wanted\n{body}").replace("litres = 0", f"litres = wanted = 0\n{task}")
+
+
+def latched(app):
+    body = "relay.on()  # here\n~(0.1); relay.off(); ~(600); closer.on(); ~(0.1); closer.off()"
+    return app(body).replace("litres = 0", "litres, closer = 0, node.output(25, 'a')")
+
+
 STAYS, TWICE, MEASURES = "stays on", "once if nothing fails, but 2 times", "loop that measures"
 # The comment `# here` marks the line that has to be named.
 REFUSED = {
+    followed("wanted = 1; ~(60); wanted = 0"): "keeps pin 27 on for ever",
+    followed("wanted = 1; ~(60); wanted = 0", "plain(wanted and not plain())  # here"): "keeps pin",
+    latched(run): "a latching valve would stay open",
     run("relay.on()\nplain.on()  # here\n~(9); plain.off()"): STAYS,
     run(
         "def put(bit):\n old = bus.readfrom(32, 1)[0] & 254\n"
@@ -183,6 +197,9 @@ WARNED = {
     loop("if node.id == 250: ^(9)  # here\nrelay.on(); ^(1)"): "never came to this wait",
 }
 SOUND = [
+    followed("try: wanted = 1; ~(60)\nfinally: wanted = 0"),
+    followed("relay.on(); ~(60)", "plain(not plain())"),
+    latched(resumed),
     loop("bus.readfrom_mem(64, 1, 2); ^(5); bus.readfrom_mem(64, 2, 2); ^(9)"),
     run(
         "def tick(): led(1); led(0); led(1); led(0)\ndef show(level): plain(level); tick()\n"
