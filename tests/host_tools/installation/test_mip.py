@@ -23,6 +23,8 @@ from tests.support.processes.founded import until_founded
 pytestmark = pytest.mark.slow
 
 PACKAGE = FIRMWARE / "package.json"
+# Only raftctl's boards use these, and the rest nearly fills a file system of 2 MB.
+DEPLOYED = {f"remote/{name}.py" for name in ("agent", "cache", "catalog", "driver")}
 
 # It counts on, by one, whenever it is given a line.
 PLAIN_PROGRAM = """
@@ -51,9 +53,7 @@ def address(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[str]:
 
 def test_the_package_has_all_of_the_library() -> None:
     files = sorted(str(file.relative_to(FIRMWARE)) for file in FIRMWARE.glob("raft/**/*.py"))
-    # Only raftctl's boards use these, and the rest nearly fills a file system of 2 MB.
-    deployed = {f"raft/remote/{name}.py" for name in ("agent", "cache", "catalog", "driver")}
-    listed = [[file, file] for file in files if file not in deployed]
+    listed = [[file, file] for file in files if file.removeprefix("raft/") not in DEPLOYED]
     assert json.loads(PACKAGE.read_text("utf-8"))["urls"] == listed
 
 
@@ -125,4 +125,4 @@ def test_a_manifest_freezes_what_any_port_can_compile(monkeypatch: pytest.Monkey
     exec(Path("manifest.py").read_text("utf-8"), given)
     modules = {str(file.relative_to("raft")) for file in Path("raft").rglob("*.py")}
     assert included == ["$(PORT_DIR)/boards/manifest.py"]  # with _boot.py and asyncio
-    assert set(frozen["raft"]) == modules - {"wire/native.py"}
+    assert set(frozen["raft"]) == modules - DEPLOYED - {"wire/native.py"}
