@@ -6,12 +6,13 @@ under any MicroPython but the first are slow. `--tier` selects one of the two ti
 still runs if the command line names it by a path or by `-k`.
 
 `--sample`, which `.ci/run` uses, shortens the slow tier. It keeps the tests that sample.toml
-selects, every case with the last release's commit in its ID, a part of the repetitions under
-further interpreters, and some random seeds (sample.py).
+selects, a part of each test's cases, every case with the last release's commit in its ID, a part of
+the repetitions under further interpreters, and some random seeds (sample.py).
 """
 
 import re
 import tomllib
+from collections import Counter
 from pathlib import Path
 from zlib import crc32
 
@@ -26,6 +27,9 @@ QUICK, SLOW, ALL = "quick", "slow", "all"
 SAMPLED = 5  # one quick portable file in so many runs under each further interpreter
 # These differ most between interpreters, so the sample has all of them.
 ALWAYS = "tests/support/interpreter/", "tests/firmware/app/", "tests/firmware/state/"
+CASES = 3  # Of a slow test's cases, the sample has the first, and then one in so many.
+# The cases in these folders share one run, or cost little.
+ALL_CASES = "tests/host_tools/dry_run/", "tests/stored/test_logs.py", "tests/support/"
 SLOW_MODULE = re.compile(r"^pytestmark = (\[\s*)?pytest\.mark\.slow\b", re.MULTILINE)
 SELECTION = Path(__file__).with_name("sample.toml")
 # For each file that sample.toml lists, the names of the slow tests that the sample keeps
@@ -64,12 +68,18 @@ def tier_of(item: pytest.Item, others: tuple[str, ...]) -> str:
     return SLOW if is_repetition or is_marked_slow(item) else QUICK
 
 
-def is_in_sample(item: pytest.Item, others: tuple[str, ...]) -> bool:
+def is_in_sample(item: pytest.Item, others: tuple[str, ...], cases: Counter[str]) -> bool:
+    """cases: counts the slow cases of each test that have come before."""
     file, _, test = item.nodeid.partition("::")
-    if RELEASE_COMMIT in test:
+    if RELEASE_COMMIT in test or test in KEPT.get(file, ()):
         return True
-    if file in KEPT and is_marked_slow(item):
-        return test in KEPT[file] or test.partition("[")[0] in KEPT[file]
+    if is_marked_slow(item):
+        name = test.partition("[")[0]
+        if file in KEPT and name not in KEPT[file]:
+            return False
+        if hasattr(item, "callspec") and not file.startswith(ALL_CASES):
+            cases[f"{file}::{name}"] += 1
+            return cases[f"{file}::{name}"] % CASES == 1
     if isinstance(item.parent, PortableFile) and not file.startswith(ALWAYS):
         for turn, name in enumerate(others):
             if name != LINKED and item.nodeid.endswith(f"[{name}]"):
@@ -97,11 +107,11 @@ def select(config: pytest.Config, items: list[pytest.Item], others: tuple[str, .
     tier = config.getoption("tier")
     if tier == QUICK and not is_quick_run(config):
         tier = ALL
-    kept, left_out = [], []
+    kept, left_out, cases = [], [], Counter[str]()
     for item in items:
         is_wanted = tier in (ALL, tier_of(item, others))
         if config.getoption("sample"):
-            is_wanted &= is_in_sample(item, others)
+            is_wanted &= is_in_sample(item, others, cases)
         (kept if is_wanted else left_out).append(item)
     items[:] = kept
     config.hook.pytest_deselected(items=left_out)
