@@ -72,7 +72,11 @@ class _Station:
     def config(self, *name, **settings):
         for key in _KEPT:
             settings.pop(key, None)
-        return self.real.config(*name, **settings) if name or settings else None
+        try:
+            return self.real.config(*name, **settings) if name or settings else None
+        except OSError:  # While the node joins, the driver makes a setting and then raises.
+            if name:
+                raise
 
     def _retry(self) -> None:
         """For an app that waits for the link before node.run(), while the router starts."""

@@ -1,6 +1,7 @@
 """Wi-Fi as a station that joins its network again and again, and says so.
 
-How an ESP32 behaves: MicroPython's ports/esp32/network_wlan.c.
+How an ESP32 behaves: MicroPython's ports/esp32/network_wlan.c. Any call of the driver may fail.
+Joining needs only `connect`, so every other call that changes something goes through `try_call`.
 """
 
 import network
@@ -17,6 +18,14 @@ WEAK_DBM = -70
 WEAK_MS = 60000  # until it first looks for a better access point: those of a mesh start slowly
 
 IDLE, CONNECTING, GOT_IP = 1000, 1001, 1010  # statuses
+
+
+def try_call(call, *args, **settings):
+    """The result of a call of the driver, or None if it fails."""
+    try:
+        return call(*args, **settings)
+    except Exception:  # OSError, or RuntimeError for a code that MicroPython has no text for
+        return None
 
 
 class Wifi:
@@ -56,28 +65,31 @@ class Wifi:
         self.wlan.active(True)  # now, while there is the memory for it
         if on_active:  # Once it joins, each frame that arrives may split its largest free block.
             on_active(self)
+        self._set_up()
         try:
-            if self._is_joining:
-                self._set_up()
-                if ssid:  # it goes on while the node's code is loaded
-                    self.wlan.connect(ssid, password)
+            if self._is_joining and ssid:  # it goes on while the node's code is loaded
+                self.wlan.connect(ssid, password)
         except Exception:  # `run` meets it again, and reports it
             self._is_joining = False
 
     def _set_up(self):
-        network.hostname(self._hostname)
-        self.wlan.active(True)
+        """Called before each attempt, so that a setting that has failed is made again."""
+        wlan = self.wlan
+        try_call(network.hostname, self._hostname)
+        try_call(wlan.active, True)
         # Power save, the default, holds datagrams back for hundreds of ms. And the firmware's
-        # own reconnecting knows no pause, and hides the reason of a failure. The driver loads
-        # its protocol from NVS, where another program may have left the long-range one.
-        self.wlan.config(pm=self.wlan.PM_NONE, reconnects=0, protocol=PROTOCOL)
+        # own reconnecting knows no pause, and hides the reason of a failure.
+        try_call(wlan.config, pm=wlan.PM_NONE)
+        try_call(wlan.config, reconnects=0)
+        # The driver loads its protocol from NVS, where another program may have left the
+        # long-range one. A chip with two bands refuses this call.
+        try_call(wlan.config, protocol=PROTOCOL)
         if self.tx_dbm:
-            self.wlan.config(txpower=self.tx_dbm)
+            try_call(wlan.config, txpower=self.tx_dbm)
 
     def stay(self, channel: int) -> None:
         """In place of `run`, for a board without a network: keep the radio on that channel."""
-        self._set_up()
-        self.wlan.disconnect()
+        try_call(self.wlan.disconnect)
         self.wlan.config(channel=channel)
         self.facts["channel"] = channel
         self.is_up = self.has_joined = True
@@ -85,8 +97,6 @@ class Wifi:
     async def run(self):
         """Join, and join again, for ever."""
         wlan = self.wlan
-        if not self._is_joining:
-            self._set_up()
         pause, patience = RETRY_MS, WEAK_MS
         while self.ssid:
             self.is_up = False
@@ -94,8 +104,9 @@ class Wifi:
             if not self._is_joining:
                 # `connect` fails where an attempt is under way, and the news of that one's end,
                 # which takes a moment, must not be taken for the next one's.
-                wlan.disconnect()
+                try_call(wlan.disconnect)
                 await self.pause(pause)
+                self._set_up()
                 if self.failures > 0:
                     from board.radio.retry import vary
 
@@ -167,8 +178,8 @@ class Wifi:
 
     def _look(self):
         """Note the signal; whether there is one."""
-        try:
+        try:  # without `try_call`, which allocates
             self.facts["rssi"] = self.wlan.status("rssi")
-        except OSError:
+        except Exception:
             return False
         return True

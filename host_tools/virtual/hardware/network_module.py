@@ -53,6 +53,13 @@ class Interface(Peripheral):
 
 
 class Station(Interface):
+    def config(self, *name, **settings):
+        """From ESP-IDF 5.5 on, a setting during an attempt to join takes effect, and raises."""
+        value, state = super().config(*name, **settings), self.chip.radio
+        if settings and not self.isconnected() and state.wants_link:
+            raise OSError("Wifi Internal State Error")
+        return value
+
     def active(self, on=None) -> bool:
         state = self.chip.radio
         if on is not None and bool(on) != state.is_active:

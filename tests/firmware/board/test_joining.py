@@ -8,13 +8,13 @@ from types import SimpleNamespace, coroutine
 
 import pytest
 
-from board.radio.retry import FULL_DBM, LOW_DBM
 from host_tools.local.runtime import access_point
 from host_tools.virtual.hardware import network_module
 from host_tools.virtual.hardware.radio import Radio
 
 PASSWORD = "correct horse"
 NO_ADDRESS = 1001
+LOW_DBM, FULL_DBM = 8.5, 20
 REASONS = 2, 4, 15, 39, 202, 204, 205, NO_ADDRESS
 
 
@@ -161,3 +161,64 @@ def test_the_power_that_has_worked_is_tried_first_after_a_lost_link(board):
 
     assert board.joins_within(1) is False and board.joins_within(6)
     assert board.dbm == LOW_DBM
+
+
+def test_the_virtual_station_raises_at_a_setting_during_an_attempt(board):
+    board.start()
+
+    with pytest.raises(OSError, match="Wifi Internal State Error"):
+        board.wifi.wlan.config(txpower=11)
+
+    assert board.wifi.wlan.config("txpower") == 11
+    assert board.joins_within(10)
+    board.wifi.wlan.config(txpower=12)
+
+
+def test_the_usual_power_returns_after_an_attempt_that_was_given_up(board):
+    board.JOIN_MS = 4000  # longer than the board waits after a refusal
+    board.give(off="202")
+    board.start()
+
+    assert not board.joins_within(600)
+
+    tried = [fields["dbm"] for _, name, fields in board.events if name == "tx_power"]
+    assert tried[:4] == [LOW_DBM, FULL_DBM] * 2
+
+
+def break_call(monkeypatch, call, error, is_broken=lambda: True):
+    """Make a method of the station raise, or `config` and `status` for one parameter."""
+    method, _, parameter = call.partition(" ")
+    real = getattr(network_module.Station, method)
+
+    def broken(self, *args, **settings):
+        if is_broken() and (not parameter or parameter in (*args, *settings)):
+            raise error
+        return real(self, *args, **settings)
+
+    monkeypatch.setattr(network_module.Station, method, broken)
+
+
+@pytest.mark.parametrize("error", [OSError, RuntimeError])
+@pytest.mark.parametrize("tx_dbm", [0, 11])
+@pytest.mark.parametrize(
+    "call",
+    ["scan", "disconnect", "status rssi"]
+    + [f"config {name}" for name in ("pm", "reconnects", "protocol", "txpower")],
+)
+def test_no_precaution_that_fails_keeps_a_board_from_joining(
+    board, monkeypatch, call, tx_dbm, error
+):
+    break_call(monkeypatch, call, error)
+    board.give(refusals="2 2 2 2 2")
+    board.start(tx_dbm)
+
+    assert board.joins_within(120)
+    assert board.radio.saves_power() == (call == "config pm")
+
+
+def test_a_setting_that_has_failed_is_made_again(board, monkeypatch):
+    break_call(monkeypatch, "config protocol", OSError, lambda: board.ms == 0)
+    board.radio.settings["protocol"] = access_point.LONG_RANGE
+    board.start()
+
+    assert board.joins_within(15)
