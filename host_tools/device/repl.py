@@ -28,6 +28,7 @@ PRESS_S = 20.0  # and where a hand presses RESET
 RESETS = 3  # the program may have been faster
 QUIET_S = 0.3  # without an answer, after which none is under way any more
 ENTER_S = 5.0  # for a soft reset, boot.py included
+BOOT_S = 1.0  # boot.py's share of the time to a safe pin (RESTART_MS, firmware/board/app/guard.py)
 READ_S = 10.0  # the longest that a board may be silent in the middle of something
 COMPACTING = 9  # times as long for work on files: any write may make littlefs compact a folder
 SLOW_BYTES_PER_S = 2048  # allowed for a file system that has to erase and move blocks
@@ -97,7 +98,7 @@ class Repl:
     What runs there is stopped; then, if `fresh`, a soft reset gives all of the heap back. What
     can't be stopped is reset, if that is given, and stopped while it starts.
     on_silence: is called if the first Ctrl-C brings no prompt.
-    has_stopped_boot: boot.py, which a soft reset runs, didn't end in time and was interrupted.
+    has_slow_boot: the last soft reset, which runs boot.py, took more than BOOT_S.
     was_renewed: there was a soft reset, which also ends a program's timers and threads.
     Raises PortError, ReplError, and what `reset` does.
     """
@@ -113,7 +114,7 @@ class Repl:
         self._on_silence = on_silence
         self._fresh = fresh
         self._reset = reset
-        self.has_stopped_boot = False
+        self.has_slow_boot = False
         self.was_renewed = False
 
     def __enter__(self) -> Self:
@@ -165,14 +166,14 @@ class Repl:
 
     def renew(self) -> None:
         """A soft reset: the heap is empty again."""
-        self.was_renewed = True
+        self.was_renewed, began = True, time.monotonic()
         try:
             self._call(self._transport.enter_raw_repl, True, ENTER_S)
             self._transport.is_fresh = self._fresh
         except Unstoppable:
             self._call(self._storm, STORM_S)
             self._call(self._transport.enter_raw_repl, False, ENTER_S)
-            self.has_stopped_boot = True
+        self.has_slow_boot = time.monotonic() - began > BOOT_S
 
     def retrying(self, work: Callable[["Repl"], T]) -> T:
         """Call `work`, and once more after a soft reset if it fails.

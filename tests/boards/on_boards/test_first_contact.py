@@ -25,6 +25,7 @@ CHIP = "esp32c3"
 OUR_TABLE = boards.load(f"{CHIP}_generic").partitions
 RAFTCTL = sys.executable, "-m", "host_tools.cli"
 LOOP = "import time\nwhile True:\n    print('tick')\n    time.sleep(0.1)\n"
+SLOW = LOOP.replace("while True", "for _ in range(20)")
 DEAF = "import micropython\nmicropython.kbd_intr(-1)\n" + LOOP
 WITHOUT_ESP32 = "import sys\ndel sys.modules['esp32']\n" + LOOP
 
@@ -87,11 +88,12 @@ def test_a_board_whose_boot_file_never_ends_is_saved_and_becomes_a_node(
     desk.told("put", "a", "1", "--timeout", "60")
 
 
-def test_a_node_that_was_given_an_endless_boot_file_can_be_deployed_to(plug_in, tmp_path):
+@pytest.mark.parametrize("boot", [LOOP, SLOW], ids=["endless", "slow"])
+def test_a_boot_file_that_is_too_slow_for_the_guard_is_set_aside(plug_in, tmp_path, boot):
     desk = Desk(tmp_path, [plug_in()])
     desk.init()
     desk.up()
-    install(desk.boards[0], boot=LOOP)
+    install(desk.boards[0], boot=boot)
     without_app = desk.file.read_text()
     (tmp_path / "apps").mkdir()
     (tmp_path / "apps/needy.py").write_text("import absent_driver\n")

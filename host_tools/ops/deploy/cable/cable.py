@@ -80,7 +80,7 @@ def deploy(
             facts = detect.facts(repl)
             _check(repl.port, facts, mac, files(config, described))
             _check_use(repl, facts, CLIENT in config["board"])
-            if repl.has_stopped_boot and (old_boot := backup.set_boot_aside(repl)):
+            if repl.has_slow_boot and (old_boot := backup.set_boot_aside(repl)):
                 repl.renew()
             config = refit(repl, facts) if refit else config
             if not force and (why := too_large(config, described, facts.rom > 0)):
