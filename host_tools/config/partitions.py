@@ -68,9 +68,11 @@ class _Row:
         # As spreadsheets write it, too: with other separators, quotes, and empty fields at the end
         row = line.split("#")[0].strip(EMPTY)
         fields = [field.strip(' "') for field in re.split("[,;\t]", row)]
-        if len(fields) not in (5, 6):
+        if len(fields) == 6:
+            self._fail(f"the flag '{fields[5]}' isn't supported: remove it")
+        if len(fields) != 5:
             self._fail("must be name, type, subtype, offset, size")
-        self._name, self._type, self._subtype, self._offset, self._size = fields[:5]
+        self._name, self._type, self._subtype, self._offset, self._size = fields
 
     def _fail(self, problem: str) -> NoReturn:
         raise BoardFileError(f"{self._where}: {problem}")

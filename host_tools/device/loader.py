@@ -55,7 +55,7 @@ class Loader:
     may_ask: if the port can't reset the board, a person on the terminal is asked to.
     is_deaf: Ctrl-C has just been tried in vain, and isn't tried again.
     with_stub: run the stub. If that doesn't start, the session goes on with the ROM.
-    Raises PortError, FlashError.
+    Raises PortError; FlashError, also for a chip that is locked.
     """
 
     def __init__(
@@ -260,10 +260,10 @@ class Loader:
         assert self._line
         # Else esptool sets and restores it for each command, which takes 0.2 s over RFC 2217.
         self._line.timeout = DEFAULT_TIMEOUT
-        if esp.secure_download_mode:
+        if lock := _lock(esp):
             raise FlashError(
-                f"{self.port} has a chip in Secure Download Mode, whose flash can't be read: use "
-                "another board"
+                f"{self.port} has a chip that is locked by {lock}, and stock MicroPython could "
+                "ruin it for good: use another board"
             )
         # esptool would reopen a lost port by its name, which may be another board's by then.
         esp.WRITE_FLASH_ATTEMPTS = 1
@@ -324,6 +324,15 @@ class Loader:
             f"{self.port} has gone away in the middle: check the cable, plug the board in again, "
             f"and try again{_quoted(*self.warnings)}"
         )
+
+
+def _lock(esp: Any) -> str:
+    """What in the chip's eFuses keeps it from starting a plain, unsigned boot loader, if any."""
+    if esp.secure_download_mode:  # first: in that mode no register can be read
+        return "Secure Download Mode"
+    if esp.get_secure_boot_enabled():
+        return "secure boot"
+    return "flash encryption" if esp.get_flash_encryption_enabled() else ""
 
 
 def _first_line(error: Exception) -> str:

@@ -388,3 +388,30 @@ def test_a_terminal_shows_how_much_is_done(virtual: VirtualBoard, file: Path) ->
     assert "100%" in text
     assert {int(share) for share in re.findall(r"(\d+)%", text)} - {0, 100}
     assert "written and verified" in text
+
+
+@pytest.mark.parametrize(
+    "chip, fuses, lock",
+    [
+        ("esp32c3", {0x60008838: 1 << 20}, "secure boot"),  # SECURE_BOOT_EN
+        ("esp32c3", {0x60008834: 1 << 18}, "flash encryption"),  # SPI_BOOT_CRYPT_CNT
+        ("esp32", {0x3FF5A018: 1 << 4}, "secure boot"),  # ABS_DONE_0
+        ("esp32", {0x3FF5A018: 1 << 5}, "secure boot"),  # ABS_DONE_1
+        ("esp32", {0x3FF5A000: 1 << 20}, "flash encryption"),  # FLASH_CRYPT_CNT
+    ],
+)
+def test_a_locked_chip_is_neither_written_nor_erased(tmp_path, chip, fuses, lock):
+    file = written(tmp_path / "firmware.bin", firmware(chip, FIRMWARE_OFFSETS[chip]))
+    virtual = VirtualBoard(tmp_path / "ttyUSB0", chip, holds_boot=True)
+    plain = virtual.loader.chip
+    virtual.loader.chip = dataclasses.replace(plain, registers=plain.registers | fuses)
+    fill(virtual, RAFT)
+    before = virtual.flash.path.read_bytes()
+
+    with virtual:
+        result = flash(virtual, file, "--wipe")
+        with pytest.raises(FlashError, match=lock):
+            flashing.erase(str(virtual.port), MAC)
+
+    assert result.exit_code == NOT_POSSIBLE and f"locked by {lock}" in result.stderr
+    assert virtual.flash.path.read_bytes() == before

@@ -189,6 +189,7 @@ def test_a_board_that_there_is_not_is_told_with_those_that_there_are() -> None:
         (BOARD, "[led]", "[led", "is not valid TOML"),
         (TABLE, RAFT_LINE, "", "raft is missing: add a line such as `raft, data, 0x40, 0x200000"),
         (TABLE, RAFT_LINE, "raft, data", "line 6: must be name, type, subtype, offset, size"),
+        (TABLE, RAFT_LINE, RAFT_LINE + ", encrypted", "line 6: the flag 'encrypted' isn't supp"),
         (TABLE, "0x40, ", "nvs, ", "raft has another type or subtype: make it .*`raft, data, 0x40"),
         (TABLE, "vfs, ", "ffat, ", "vfs is missing: add a line such as `vfs, data, fat"),
         (TABLE, "nvs, ", "nwt, ", "nvs is missing: add a line such as `nvs, data, nvs, 0x9000"),
