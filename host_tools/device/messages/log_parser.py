@@ -18,7 +18,13 @@ PANIC = (
     re.compile(r"Guru Meditation Error|abort\(\) was called|assert failed:"),
     re.compile(r"(?!Rebooting\.\.\.)"),
 )
-RESET = re.compile(r"rst:(0x[0-9a-f]+) \(([A-Z0-9_]+)\),boot:0x[0-9a-f]+ \(([^)]*)\)?")
+RESET = re.compile(r"rst:(0x[0-9a-f]+) \(([A-Z0-9_]+)\),(boot:0x[0-9a-f]+) \(([^)]*)\)?")
+# How the ROM says that it can't load the boot loader, before its watchdog resets the chip
+UNBOOTABLE = re.compile(r"flash read err|invalid header: 0x|csum err|Checksum failure")
+UNBOOTABLE_ADVICE = (
+    "the ROM can't start from the flash. If this goes on, disconnect the strapping pins, such as "
+    "an ESP32's pin 12, or flash the board with `raftctl up`"
+)
 SOFT_RESET = "MPY: soft reboot"
 # What the boot ROM and the second-stage loader print at every start.
 BOOT = re.compile(
@@ -26,13 +32,13 @@ BOOT = re.compile(
     r"entry 0x|ho \d+ tail|SPIWP:0x|Saved PC:0x|[DIV] \(\d+\) "
 )
 # Parts of the names that the chips give their reasons, first come first served. A press of EN
-# can't be told from power on.
+# can't be told from power on, nor the ROM's watchdog from a program's.
 REASONS = {
     "POWERON": "power on, or EN pressed",
     "BROWN": "brown-out: the supply voltage fell",
     "DEEPSLEEP": "woke from deep sleep",
     "DSLEEP": "woke from deep sleep",
-    "WDT": "watchdog: the program hung",
+    "WDT": "watchdog",
     "USB": "by USB",
     "SW": "by software",
     "EXT_CPU": "by the other core",
@@ -142,6 +148,8 @@ class LogParser:
         if len(UNPRINTABLE.findall(text)) - text.count("\a") > MOST_UNPRINTABLE * len(text):
             facts = {"noise": "garbage"}
             text = f"{len(raw)} bytes of noise: did the baud rate change briefly?"
+        elif UNBOOTABLE.match(text):
+            text += f" ({UNBOOTABLE_ADVICE})"
         return Item(
             at, self.port, self.node, "line", UNPRINTABLE.sub("\ufffd", text), facts, raw=raw
         )
@@ -168,12 +176,12 @@ def _reset(text: str) -> tuple[str, dict[str, Any]] | None:
     match = RESET.search(text)  # it may follow half a line, which the reset has cut off
     if match is None:
         return None
-    code, name, boot = match.groups()
+    code, name, straps, boot = match.groups()
     reason = next((said for part, said in REASONS.items() if part in name), name)
     facts = {"code": code, "name": name, "reason": reason, "boot": boot}
     if boot.startswith("DOWNLOAD"):
         reason += "; it waits for a download: let go of BOOT and press EN"
-    return f"{reason} ({name})", facts
+    return f"{reason} ({name}, {straps})", facts
 
 
 # An event line of a node (manual/raftctl.md)

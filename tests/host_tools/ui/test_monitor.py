@@ -188,6 +188,15 @@ def test_a_board_that_waits_for_a_download_says_so() -> None:
     assert "waits for a download: let go of BOOT" in item.text
 
 
+@pytest.mark.parametrize("failure", ["flash read err, 1000", "invalid header: 0xffffffff"])
+def test_a_boot_loop_of_the_rom_is_blamed_on_no_program(failure: str) -> None:
+    line = "rst:0x10 (RTCWDT_RTC_RESET),boot:0x33 (SPI_FAST_FLASH_BOOT)"
+    reset, said = fed(text_of(line, failure))
+
+    assert reset.text == "reset: watchdog (RTCWDT_RTC_RESET, boot:0x33)"
+    assert said.text.startswith(failure) and "strapping pins" in said.text
+
+
 def test_what_the_boot_rom_prints_is_known_as_noise() -> None:
     items = fed(text_of(*BOOT_ESP32, "Connecting ...", LEADER))
 
