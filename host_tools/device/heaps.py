@@ -25,6 +25,10 @@ FOLDER = "symbols"  # beside cluster.toml, with the other records of deployments
 # the rest is for joining the network and opening sockets, which come after the measurement.
 RADIO_BYTES = 48_000
 AREA_SHARE = 43 / 42  # an area of the heap also holds the collector's tables
+# From MicroPython 1.30 on, a third table takes 4 more bits for each 64 bytes of an area (py/gc.c).
+# That leaves 55,552 bytes of an ESP32's 56,000, and 63,488 of another chip's 64,000.
+THIRD_TABLE_FROM, THIRD_TABLE_SHARE = (1, 30), 0.992
+MIN_HEAP_BYTES = round(USUAL_HEAP_BYTES * THIRD_TABLE_SHARE)
 
 # The Wi-Fi driver is created first. It survives soft resets, so the result would otherwise depend
 # on what ran before.
@@ -39,7 +43,8 @@ def measure():
     total = gc.mem_alloc() + gc.mem_free()
     parts = esp32.idf_heap_info(esp32.HEAP_DATA)
     largest, free = max(p[2] for p in parts), sum(p[1] for p in parts)
-    print(repr((total, largest, free, was_on, sys.implementation._machine)))
+    about = sys.implementation
+    print(repr((total, largest, free, was_on, about._machine, about.version[:2])))
 measure()
 """
 
@@ -64,15 +69,16 @@ class Measured:
 
 def measure(repl: "Repl") -> Measured:
     """Raises ReplError."""
-    total, largest, free, was_on, machine = repl.value(MEASURE)
+    total, largest, free, was_on, machine, version = repl.value(MEASURE)
     if total >= PSRAM_BYTES:
         return Measured(total, firmware_image.variant(machine.encode()))
-    heap = total - largest  # `gc.mem_free` includes ESP-IDF's largest free block
+    share = THIRD_TABLE_SHARE if version >= THIRD_TABLE_FROM else 1
+    heap = round((total - largest) / share)  # `gc.mem_free` includes ESP-IDF's largest free block
     if was_on:
         # The radio's buffers split that block now. The node's start then resets the board
         # (firmware/board/memory/heap_loan.py), after which the heap can double at least once.
         largest = max(largest, min(free, int(round(heap, -3) * AREA_SHARE)))
-    return Measured(reach(heap, largest, free))
+    return Measured(round(share * reach(heap, largest, free)))
 
 
 def reach(heap: int, largest: int, free: int) -> int:
@@ -105,7 +111,7 @@ def load(described: Cluster, member: Member, kind: Board | None = None) -> Measu
     """
     with suppress(OSError, ValueError, TypeError):
         found = Measured(**json.loads(_file(described, member).read_text(encoding="utf-8")))
-        is_size = isinstance(found.bytes, int) and found.bytes >= USUAL_HEAP_BYTES
+        is_size = isinstance(found.bytes, int) and found.bytes >= MIN_HEAP_BYTES
         if is_size and found.variant in ("", *boards.VARIANTS.values()):
             return found
     return _assumed(described, member, kind)

@@ -85,5 +85,5 @@ def _print(build: Build) -> None:
         click.echo(LARGE_LOAN, err=True)
     if build.board.is_released:
         click.echo("This assumes that `raftctl up` has released Bluetooth's memory.", err=True)
-    elif build.is_small and memory.heap == HEAP:
+    elif build.is_small and memory.heap <= HEAP:
         click.echo("This assumes a stock MicroPython image, with Bluetooth.", err=True)

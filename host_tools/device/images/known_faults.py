@@ -44,8 +44,8 @@ FAULTS = (
     Fault("up to MicroPython 1.26, an S3's USB console can stall", last=(1, 26), chip="esp32s3"),
     Fault("the preview of MicroPython 2.0 has no `network.STA_IF`", first=(2, 0), last=(2, 0)),
     Fault(
-        "this project wasn't tested with a MicroPython newer than 1.29",
-        first=(1, 30),
+        "this project wasn't tested with a MicroPython newer than 1.30",
+        first=(1, 31),
         remedy=f"if anything fails, {USE_DEFAULT}",
     ),
 )

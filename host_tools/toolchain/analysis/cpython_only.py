@@ -41,6 +41,7 @@ INSTEAD = {
     "time.monotonic": "time.ticks_ms",
     **dict.fromkeys(OS_ERRORS.split(), "OSError"),
 }
+SINCE = {"asyncio.Queue": "1.30"}  # Which version a board has isn't known here.
 FALLBACK_ERRORS = {"AttributeError", "ImportError", "NameError"}
 PLATFORM_WORDS = "implementation", "platform", "python", "type_checking"
 
@@ -55,6 +56,8 @@ class Use(NamedTuple):
 
     @property
     def advice(self) -> str:
+        if self.name in SINCE:
+            return f"`{self.name}` needs MicroPython {SINCE[self.name]} or later on every board"
         instead = f": write {INSTEAD[self.name]}" if self.name in INSTEAD else ""
         return f"MicroPython has no `{self.name}`{instead}"
 

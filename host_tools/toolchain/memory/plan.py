@@ -128,10 +128,11 @@ def for_board(board: Target, linked: int = 0, has_thread: bool = False) -> Plan:
     gain, in_flash = GAIN * board.is_released, IN_ROMFS * board.has_romfs
     plan = replace(plan, node=node - in_flash, heap=board.heap_bytes + gain, gain=gain)
     sure_block = IDF_BYTES + RELEASED_BYTES * board.is_released - plan.radio
-    steps = OLDER_STEPS if board.heap_bytes == HEAP else OTHER_CHIP_STEPS
+    steps = OLDER_STEPS if board.heap_bytes <= HEAP else OTHER_CHIP_STEPS
     # The store gets half of any further heap, since a snapshot keeps old values beside new ones.
     # The gain doesn't count, because the log would then hold fewer long values.
-    max_kb = min(USUAL_ROOM_KB + (board.heap_bytes - HEAP + in_flash) // 2048, limits.STATE_KB)
+    further = max(board.heap_bytes - HEAP, 0) + in_flash
+    max_kb = min(USUAL_ROOM_KB + further // 2048, limits.STATE_KB)
     return replace(
         plan, loans=_loans(plan, sure_block + steps * BLOCK_STEP),
         usual_loan=_loans(plan, sure_block - BURST_BYTES)[-1],

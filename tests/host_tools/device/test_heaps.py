@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,6 +11,7 @@ from host_tools.config.boards import ANY_PSRAM, OCTAL, QUAD
 from host_tools.config.target import Target
 from host_tools.device import flashing, heaps
 from host_tools.device.heaps import Measured
+from host_tools.toolchain.memory import plan
 from tests.boards import deployed
 
 
@@ -27,6 +29,20 @@ from tests.boards import deployed
 )
 def test_the_heap_doubles_while_the_radio_keeps_enough(heap, largest, free, reach):
     assert heaps.reach(heap, largest, free) == reach
+
+
+@pytest.mark.parametrize("was_on", [False, True])
+@pytest.mark.parametrize(
+    "version, heap", [((1, 29), 56_000), ((1, 29), 64_000), ((1, 30), 55_552), ((1, 30), 63_488)]
+)
+def test_the_plan_has_the_heap_of_the_boards_version(tmp_path, version, heap, was_on):
+    described, largest = deployed.cluster(tmp_path, 1, {}), 59_392 if was_on else 102_400
+    reply = heap + largest + 16, largest, 110_000, was_on, "ESP32", version
+    heaps.save(described, described.nodes[1], heaps.measure(SimpleNamespace(value=lambda _: reply)))
+
+    planned = plan.for_board(Target.parse(heaps.kind_of(described, described.nodes[1]).config()))
+
+    assert planned.heap == 2 * heap and planned.max_kb >= plan.USUAL_ROOM_KB
 
 
 def test_a_measurement_changes_the_kind_of_that_board_alone(tmp_path: Path) -> None:

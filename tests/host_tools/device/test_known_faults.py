@@ -29,7 +29,8 @@ from tests.support.processes.clusters import give_key
         ("1.27.0", "esp32s3", []),
         ("2.0.0-preview", "esp32", ["STA_IF", "wasn't tested"]),
         ("1.29.1", "esp32", []),
-        ("1.30.0", "esp32", ["wasn't tested"]),
+        ("1.30.0", "esp32", []),
+        ("1.31.0", "esp32", ["wasn't tested"]),
     ],
 )
 def test_only_the_faults_that_apply_are_named(version, chip, expected):
