@@ -1,4 +1,4 @@
-"""Reports why a board isn't in its network, and prepares the next attempt. Loaded for that.
+"""Reports why a board isn't in its network, and starts the next attempt. Loaded for that.
 
 After any two failed attempts, a board tries something else. It takes the network's access points in
 turn, the strongest first, and each at its usual transmit power and then at the other one. The
@@ -63,7 +63,18 @@ def _is_password_wrong(wifi: Wifi) -> bool:
     return wifi.reason == WRONG_PASSWORD
 
 
-def vary(wifi: Wifi) -> None:
+def connect(wifi: Wifi) -> int:
+    """Start an attempt. Returns the status: what ended the last link or attempt, even before a
+    soft reset, may stay to be seen until there is an address, and hide this attempt."""
+    try_call(wifi.wlan.active, True)
+    wifi.set_up()
+    _vary(wifi)
+    wifi.wlan.connect(wifi.ssid, wifi.password, bssid=wifi.bssid)
+    wifi.bssid = None
+    return wifi.wlan.status()
+
+
+def _vary(wifi: Wifi) -> None:
     """Choose the access point and the power of the attempt that begins now."""
     step = wifi.failures - PLAIN_ATTEMPTS
     if step < 0 or wifi.reason == _REASONS[NO_AP_FOUND]:

@@ -54,8 +54,7 @@ class Wifi:
         self.facts = {"rssi": 0}
         self.tx_dbm = tx_dbm
         self.ssid = ssid
-        self._password = password
-        self._hostname = hostname
+        self.password = password
         self.node = None
         self.events = events
         self.pause = sleep_ms
@@ -65,18 +64,17 @@ class Wifi:
         self.wlan.active(True)  # now, while there is the memory for it
         if on_active:  # Once it joins, each frame that arrives may split its largest free block.
             on_active(self)
-        self._set_up()
+        try_call(network.hostname, hostname)
+        self.set_up()
         try:
             if self._is_joining and ssid:  # it goes on while the node's code is loaded
                 self.wlan.connect(ssid, password)
         except Exception:  # `run` meets it again, and reports it
             self._is_joining = False
 
-    def _set_up(self):
+    def set_up(self):
         """Called before each attempt, so that a setting that has failed is made again."""
         wlan = self.wlan
-        try_call(network.hostname, self._hostname)
-        try_call(wlan.active, True)
         # Power save, the default, holds datagrams back for hundreds of ms. And the firmware's
         # own reconnecting knows no pause, and hides the reason of a failure.
         try_call(wlan.config, pm=wlan.PM_NONE)
@@ -106,17 +104,10 @@ class Wifi:
                 # which takes a moment, must not be taken for the next one's.
                 try_call(wlan.disconnect)
                 await self.pause(pause)
-                self._set_up()
-                if self.failures > 0:
-                    from board.radio.retry import vary
+                from board.radio.retry import connect
 
-                    vary(self)
-                    del vary
-                wlan.connect(self.ssid, self._password, bssid=self.bssid)
-                self.bssid = None
-                # What ended the last link or attempt, in this life of the board or the one before,
-                # may stay to be seen until there is an address, and hide this attempt.
-                before = wlan.status()
+                before = connect(self)
+                del connect
             self._is_joining = False
             pause *= 2
             if await self._is_stable(before):
