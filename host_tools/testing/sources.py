@@ -29,7 +29,8 @@ class Sources:
             files = conflicts.sources_beside(app)
             trees = {path: conflicts.parsed(file) for path, file in files.items()}
             for use in cpython_only.find(trees):
-                self.cpython_only[APP_FOLDER + use.path, use.statement] = use
+                if use.name not in cpython_only.SINCE:  # A board may have that name.
+                    self.cpython_only[APP_FOLDER + use.path, use.statement] = use
             for path, tree in trees.items():
                 self.apps[APP_FOLDER + path], self._trees[APP_FOLDER + path] = app, tree
                 if not path.startswith(f"{LIB}/"):

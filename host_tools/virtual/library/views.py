@@ -13,7 +13,7 @@ from host_tools.virtual.library.streams import Stream
 
 ASYNCIO = (
     "CancelledError", "Event", "Lock", "Task", "ThreadSafeFlag", "TimeoutError", "create_task",
-    "current_task", "gather", "get_event_loop", "run",
+    "current_task", "gather", "get_event_loop", "run", "Queue", "QueueEmpty", "QueueFull",
 )  # fmt: skip
 COLLECTIONS = "OrderedDict", "deque", "namedtuple"
 

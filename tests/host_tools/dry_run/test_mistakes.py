@@ -298,6 +298,14 @@ def test_a_reset_after_a_failed_connection_is_no_mistake(tmp_path):
     assert not outcomes(tmp_path, [app])[app].mistakes
 
 
+def test_the_names_of_the_newest_micropython_are_no_mistake(tmp_path):
+    app = daily("asyncio.Queue().put_nowait(errno.EBUSY)", "import asyncio, errno")
+
+    outcome = outcomes(tmp_path, [app])[app]
+
+    assert not outcome.mistakes and outcome.recording.tried == {"a"}
+
+
 def test_a_package_may_import_its_parts_lazily(tmp_path):
     app = daily("print(Queue())", "from parts import Queue")
     (package := tmp_path / "apps" / "lib" / "parts").mkdir(parents=True)

@@ -7,6 +7,10 @@ import pytest
 from host_tools.toolchain.analysis import app_warnings, cpython_only, estimate
 
 
+def test_a_name_of_a_recent_micropython_is_given_with_its_version():
+    assert "MicroPython 1.30" in cpython_only.Use("a.py", 1, 1, "asyncio.Queue").advice
+
+
 @pytest.mark.parametrize(
     "source, names",
     [

@@ -36,7 +36,7 @@ async def rest(server, own):
     url = "http://127.0.0.1:%d/" % server.sockets[0].getsockname()[1]
     reply = await asyncio.get_event_loop().run_in_executor(None, urequests.get, url)
     print(reply.json(), own.sendto("text", own.getsockname()), network.WLAN().isconnected())
-    print(hasattr(asyncio, "Queue"), hasattr(os, "path"))
+    print(hasattr(asyncio, "Semaphore"), hasattr(os, "path"))
 asyncio.run(main())
 """
     options = ("--hardware", tmp_path / "desk") * is_board
