@@ -9,7 +9,9 @@ What has worked becomes usual. An attempt that finds no access point has tried n
 count: otherwise half of all boards that start before their router would join at low power.
 """
 
-from board.radio.wifi import Wifi, try_call
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from board.radio.wifi import Wifi
 
 # esp_wifi_types.h, wifi_err_reason_t. 202 stands for all that MicroPython takes for a refusal.
 NO_AP_FOUND = 201
@@ -36,7 +38,7 @@ LOW_DBM, FULL_DBM = 8.5, 20
 GOOD_DBM = -70  # of a signal that loses no handshake
 
 
-def after_failure(wifi: Wifi, pause_ms: int) -> int:
+def after_failure(wifi: "Wifi", pause_ms: int) -> int:
     """An attempt has failed, or the link is lost. Returns the next pause, given the last one."""
     status = wifi.wlan.status()
     reason = "roaming" if wifi.bssid else _REASONS.get(status, "dropped")
@@ -48,12 +50,12 @@ def after_failure(wifi: Wifi, pause_ms: int) -> int:
     code = {"code": status} if reason == "dropped" else {}
     wifi.events("wifi_down", reason=reason, retry_ms=pause_ms, **dict(code, **wifi.facts))
     if wifi.is_power_on_trial:  # ESP-NOW needs the usual power meanwhile.
-        try_call(wifi.wlan.disconnect)  # `config` raises while an attempt is under way.
+        wifi.try_call(wifi.wlan.disconnect)  # `config` raises while an attempt is under way.
         _change_power(wifi)
     return pause_ms
 
 
-def _is_password_wrong(wifi: Wifi) -> bool:
+def _is_password_wrong(wifi: "Wifi") -> bool:
     """Whether the handshake with a near access point has failed at both powers."""
     has_tried_both = wifi.failures > PLAIN_ATTEMPTS and wifi.failures % 2
     is_near = GOOD_DBM <= wifi.facts["rssi"] < 0
@@ -63,10 +65,10 @@ def _is_password_wrong(wifi: Wifi) -> bool:
     return wifi.reason == WRONG_PASSWORD
 
 
-def connect(wifi: Wifi) -> int:
+def connect(wifi: "Wifi") -> int:
     """Start an attempt. Returns the status: what ended the last link or attempt, even before a
     soft reset, may stay to be seen until there is an address, and hide this attempt."""
-    try_call(wifi.wlan.active, True)
+    wifi.try_call(wifi.wlan.active, True)
     wifi.set_up()
     _vary(wifi)
     wifi.wlan.connect(wifi.ssid, wifi.password, bssid=wifi.bssid)
@@ -74,7 +76,7 @@ def connect(wifi: Wifi) -> int:
     return wifi.wlan.status()
 
 
-def _vary(wifi: Wifi) -> None:
+def _vary(wifi: "Wifi") -> None:
     """Choose the access point and the power of the attempt that begins now."""
     step = wifi.failures - PLAIN_ATTEMPTS
     if step < 0 or wifi.reason == _REASONS[NO_AP_FOUND]:
@@ -87,8 +89,8 @@ def _vary(wifi: Wifi) -> None:
         _change_power(wifi)
 
 
-def _change_power(wifi: Wifi) -> None:
-    dbm = FULL_DBM if (try_call(wifi.wlan.config, "txpower") or 0) <= LOW_DBM else LOW_DBM
-    try_call(wifi.wlan.config, txpower=dbm)
+def _change_power(wifi: "Wifi") -> None:
+    dbm = FULL_DBM if (wifi.try_call(wifi.wlan.config, "txpower") or 0) <= LOW_DBM else LOW_DBM
+    wifi.try_call(wifi.wlan.config, txpower=dbm)
     wifi.is_power_on_trial = not wifi.is_power_on_trial
     wifi.events("tx_power", dbm=dbm)

@@ -10,7 +10,6 @@ exclusive job whose outputs are off does scan, because such a job may never end.
 
 import gc
 
-from board.radio.wifi import try_call
 from raft.interpreter import IS_CLIENT, free_heap
 from raft.refusals import Refused
 
@@ -39,7 +38,7 @@ def look_around(wifi) -> int:
     points = access_points(wifi)
     if points and points[0][0] >= wifi.facts["rssi"] + BETTER_DB:
         wifi.bssid = points[0][1]
-        try_call(wifi.wlan.disconnect)
+        wifi.try_call(wifi.wlan.disconnect)
     return wifi.scan_pause_ms
 
 
@@ -50,7 +49,7 @@ def access_points(wifi) -> list:
     if free is not None and free < SCAN_BYTES:
         return []
     name = wifi.ssid.encode()
-    found = [(one[3], one[1]) for one in try_call(wifi.wlan.scan) or () if one[0] == name]
+    found = [(one[3], one[1]) for one in wifi.try_call(wifi.wlan.scan) or () if one[0] == name]
     return sorted(found, reverse=True)
 
 

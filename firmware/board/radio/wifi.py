@@ -20,14 +20,6 @@ WEAK_MS = 60000  # until it first looks for a better access point: those of a me
 IDLE, CONNECTING, GOT_IP = 1000, 1001, 1010  # statuses
 
 
-def try_call(call, *args, **settings):
-    """The result of a call of the driver, or None if it fails."""
-    try:
-        return call(*args, **settings)
-    except Exception:  # OSError, or RuntimeError for a code that MicroPython has no text for
-        return None
-
-
 class Wifi:
     """Keeps the board on the network `ssid`. Nobody ever waits for it but who wants to.
 
@@ -64,7 +56,7 @@ class Wifi:
         self.wlan.active(True)  # now, while there is the memory for it
         if on_active:  # Once it joins, each frame that arrives may split its largest free block.
             on_active(self)
-        try_call(network.hostname, hostname)
+        self.try_call(network.hostname, hostname)
         self.set_up()
         try:
             if self._is_joining and ssid:  # it goes on while the node's code is loaded
@@ -72,22 +64,29 @@ class Wifi:
         except Exception:  # `run` meets it again, and reports it
             self._is_joining = False
 
+    def try_call(self, call, *args, **settings):
+        """The result of a call of the driver, or None if it fails."""
+        try:
+            return call(*args, **settings)
+        except Exception:  # OSError, or RuntimeError for a code that MicroPython has no text for
+            return None
+
     def set_up(self):
         """Called before each attempt, so that a setting that has failed is made again."""
         wlan = self.wlan
         # Power save, the default, holds datagrams back for hundreds of ms. And the firmware's
         # own reconnecting knows no pause, and hides the reason of a failure.
-        try_call(wlan.config, pm=wlan.PM_NONE)
-        try_call(wlan.config, reconnects=0)
+        self.try_call(wlan.config, pm=wlan.PM_NONE)
+        self.try_call(wlan.config, reconnects=0)
         # The driver loads its protocol from NVS, where another program may have left the
         # long-range one. A chip with two bands refuses this call.
-        try_call(wlan.config, protocol=PROTOCOL)
+        self.try_call(wlan.config, protocol=PROTOCOL)
         if self.tx_dbm:
-            try_call(wlan.config, txpower=self.tx_dbm)
+            self.try_call(wlan.config, txpower=self.tx_dbm)
 
     def stay(self, channel: int) -> None:
         """In place of `run`, for a board without a network: keep the radio on that channel."""
-        try_call(self.wlan.disconnect)
+        self.try_call(self.wlan.disconnect)
         self.wlan.config(channel=channel)
         self.facts["channel"] = channel
         self.is_up = self.has_joined = True
@@ -102,7 +101,7 @@ class Wifi:
             if not self._is_joining:
                 # `connect` fails where an attempt is under way, and the news of that one's end,
                 # which takes a moment, must not be taken for the next one's.
-                try_call(wlan.disconnect)
+                self.try_call(wlan.disconnect)
                 await self.pause(pause)
                 from board.radio.retry import connect
 
