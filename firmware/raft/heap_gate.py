@@ -8,7 +8,8 @@ then deaf. So the gate keeps MARGIN_BYTES free, by two rules:
   `make_room`, which evicts optional work until the code fits.
 - *Optional* work may use that heap meanwhile. It starts only if `admits` finds room for its
   footprint, and its client otherwise gets BUSY. Whatever it holds beyond one step can be evicted:
-  it either runs under `optional`, or lists a function in `tenants`.
+  it either runs under `optional`, or lists a function in `tenants`. It never waits while it holds
+  a part of the margin.
 
 A large heap admits everything, and evicts nothing.
 """
@@ -88,7 +89,7 @@ def make_room(size: int = 0, is_necessary: bool = True) -> bool:
 
 
 def end_tick() -> None:
-    """Unload idle code. Optional work allocates between two imports too, so check the margin."""
+    """Unload idle code, and give back the margin that necessary work has taken meanwhile."""
     unload_idle()
     if _paused:
         make_room()
@@ -118,6 +119,9 @@ def _evictable(function: "Callable", args: tuple) -> "Generator":
             except StopIteration as e:
                 return e.value
             _paused.append(held)
+            # The next turn may be Raft's, which allocates without an import.
+            if free_heap() < MARGIN_BYTES:
+                make_room()
             try:
                 yield value
             finally:

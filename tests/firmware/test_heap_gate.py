@@ -73,6 +73,22 @@ def test_necessary_work_evicts_a_paused_request_and_its_client_gets_busy(heap):
     assert not heap_gate._paused
 
 
+def test_optional_work_that_has_taken_of_the_margin_is_evicted_before_the_next_turn(heap):
+    def work():
+        heap.free -= 1
+        try:
+            yield
+        finally:
+            heap.free += 1
+
+    steps = optional(work)
+    next(steps)
+
+    assert heap.free == 0
+    with pytest.raises(Busy):
+        next(steps)
+
+
 def test_optional_work_evicts_kept_code_but_no_other_work(heap, monkeypatch):
     """So each request gets to its end, and one snapshot after another keeps none out."""
     monkeypatch.setattr(loader, "_kept", {"raft.storage.write_out": 0})
