@@ -49,9 +49,7 @@ def test_commands_and_clients_read_values_by_their_types(rig):
     assert "eco, comfort" in raftctl(file, "cas", "settings/mode", "x", "--absent", status=2).output
     raftctl(file, "cas", "settings/enabled", "off", "on")
     for word in "05", "off", "False", "1,5":
-        assert "as the text" in raftctl(file, "put", "garden/other", word).stderr
-    assert "mean settings/enabled?" in raftctl(file, "put", "settings/Enable", "false").stderr
-    rig.client.delete("settings/Enable")
+        assert "as the text" in raftctl(file, "put", "garden/other", word, status=2).stderr
     for key, word in ("garden/other", "5"), ("garden/other", '"off"'), ("lamp", "on"):
         assert not raftctl(file, "put", key, word).output
 
@@ -72,6 +70,23 @@ def test_commands_and_clients_read_values_by_their_types(rig):
     listed = json.loads(raftctl(file, "settings", "--json").stdout)
     values = {one["name"]: one["value"] for one in listed}
     assert values == {"enabled": True, "mode": "comfort", "seconds": 5, "start": "07:30"}
+
+
+def test_a_new_key_that_resembles_a_setting_is_refused(rig):
+    file = rig.file
+    for key in (
+        "seconds", "Seconds", "second", "setting/seconds", "Settings/seconds", "/settings/seconds",
+        "settings.seconds", "settings_seconds", "settings/secnods", "settings/seconds_s",
+        "config/seconds",
+    ):  # fmt: skip
+        for words in ("put", key, "5"), ("cas", key, "5", "--absent"):
+            assert "mean settings/seconds? " in raftctl(file, *words, status=2).stderr
+        assert rig.client.get(key) is None
+
+    raftctl(file, "put", "seconds", "5", "--force")
+    for key in "seconds", "node", "settings/color", "garden/second", "garden/seconds":
+        assert not raftctl(file, "put", key, "6").output
+    raftctl(file, "put", "settings/seconds", "601", "--force", status=2)
 
 
 def test_imports_are_checked_and_a_misfit_is_reported(rig, tmp_path):

@@ -11,7 +11,7 @@ from typing import Any
 
 import click
 
-from host_tools.cli import completion, text_warnings
+from host_tools.cli import completion, write_check
 from host_tools.cli.options import (
     NEGATIVE,
     NOT_POSSIBLE,
@@ -30,6 +30,10 @@ from host_tools.ops.backup.internal_keys import readable
 from host_tools.raftlib import kv
 
 STDIN = "-"
+
+force_option = click.option(
+    "--force", is_flag=True, help="Store a key or a value that looks like a mistake."
+)
 
 
 @contextmanager
@@ -62,24 +66,23 @@ def about(key: str) -> Iterator[None]:
     metavar="SECONDS",
     help="Delete the key after this time, unless it is written again.",
 )
+@force_option
 @cluster_option
 @timeout_option
-def put(key: str, value: str, ttl: int | None, cluster_file: Path, timeout: float) -> None:
+def put(
+    key: str, value: str, ttl: int | None, force: bool, cluster_file: Path, timeout: float
+) -> None:
     """Store VALUE under KEY; `-` reads the value from stdin.
 
     A setting that an app declares is read by its type, and refused if it isn't allowed: see
-    `raftctl settings`.
+    `raftctl settings`. A new key that resembles a setting needs --force, and so does a value that
+    an app would misread, such as `off` for false.
     """
     with connected(cluster_file, timeout) as client:
         data = value_bytes(value)
-        text_warnings.require_same_type(client, key, data)
+        if not force:
+            write_check.check(client, key, data)
         client.put(key, data, ttl)
-        _warn(text_warnings.for_write(client, key, data))
-
-
-def _warn(warning: str) -> None:
-    if warning:
-        click.echo(f"warning: {warning}", err=True)
 
 
 @click.command(cls=TakesValues)
@@ -263,26 +266,26 @@ def resumable(done: int, total: int) -> Iterator[None]:
 @click.argument("key")
 @click.argument("values", nargs=-1, metavar="[EXPECTED] NEW")
 @click.option("--absent", is_flag=True, help="Expect that KEY doesn't exist; omit EXPECTED.")
+@force_option
 @cluster_option
 @timeout_option
 def cas(
-    key: str, values: tuple[str, ...], absent: bool, cluster_file: Path, timeout: float
+    key: str, values: tuple[str, ...], absent: bool, force: bool, cluster_file: Path, timeout: float
 ) -> None:
     """Store NEW under KEY if its value is EXPECTED (compare and set).
 
-    Otherwise nothing changes, and the exit status is 1.
+    Otherwise nothing changes, and the exit status is 1. KEY and NEW are checked as by `put`.
     """
     if len(values) != (1 if absent else 2):
         raise click.UsageError("give KEY EXPECTED NEW, or KEY NEW and --absent")
     expected = None if absent else value_bytes(values[0])
     with connected(cluster_file, timeout) as client:
         new = value_bytes(values[-1])
-        text_warnings.require_same_type(client, key, new)
+        if not force:
+            write_check.check(client, key, new)
         stored = client.cas(key, expected, new)
-        warning = text_warnings.for_write(client, key, new)
     if not stored:
         answer_no(f"{key} exists" if absent else f"{key} has another value")
-    _warn(warning)
 
 
 @click.command(cls=TakesValues)

@@ -50,3 +50,21 @@ def test_a_text_that_an_app_would_misread_replaces_no_truth_value(run):
     assert "write false" in run("put lamps/porch off").stderr
     assert run("get lamps/porch").stdout == "true\n"
     assert run('put lamps/porch "off"').exit_code == 0
+
+
+@pytest.mark.parametrize(
+    "old, new, is_refused",
+    [
+        (None, "off", True), (None, "1,5", True), ("on", "off", True), ("true", "on", True),
+        ("20", "30s", True), (None, "yes", False), (None, "30s", False), ('"on"', "off", False),
+        (None, "192.168.100.200", False), ("20", "unknown", False),
+    ],
+)  # fmt: skip
+def test_a_value_that_plainly_means_something_else_needs_force(run, old, new, is_refused):
+    assert not old or run(f"put garden/x {old}").exit_code == 0
+
+    result = run(f"put garden/x {new}")
+
+    assert (result.exit_code, "--force" in result.stderr) == (2 * is_refused, is_refused)
+    assert (run("get garden/x").stdout == f"{new}\n") != is_refused
+    assert run(f"put garden/x {new} --force").exit_code == 0
