@@ -5,7 +5,7 @@ import dataclasses
 import os
 import tempfile
 import webbrowser
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import click
@@ -19,7 +19,7 @@ from host_tools.config import cluster as cluster_module
 from host_tools.config import keys
 from host_tools.config.cluster import Cluster
 from host_tools.device import search
-from host_tools.files import write_output
+from host_tools.files import write_output, write_whole
 from host_tools.local import launcher, twin
 from host_tools.local.twin import Twin
 
@@ -142,6 +142,18 @@ def how_to_get_nodes(cluster: Cluster) -> str:
     return make_advice.as_printed(f"{start}\n{desk}")
 
 
+def redirect_to(address: str, cleanup: ExitStack) -> str:
+    """The URL of a private file that leads there. Raises OSError.
+
+    The address holds the view's secret, and every account can read a browser's command line.
+    """
+    # A browser from a snap, as on Ubuntu, can read neither /tmp nor hidden folders.
+    file = Path.home() / f"raftctl-view-{os.urandom(4).hex()}.html"
+    write_whole(file, f'<meta http-equiv="refresh" content="0; url={address}">'.encode())
+    cleanup.callback(file.unlink, missing_ok=True)
+    return file.as_uri()
+
+
 async def show(
     cluster: Cluster,
     is_own: bool,
@@ -170,8 +182,10 @@ async def show(
         click.echo(f"{pages.address}\nCtrl-C ends it.")
         if local:
             click.echo(f"Other commands reach these boards with --cluster {cluster.path}")
-        if browser:
-            await asyncio.to_thread(webbrowser.open, pages.address)
-        await ended.wait()
+        with ExitStack() as stack:
+            if browser:
+                with suppress(OSError):  # The address has been printed.
+                    await asyncio.to_thread(webbrowser.open, redirect_to(pages.address, stack))
+            await ended.wait()
         if record:
             write_output(record, page.made(cluster.name, pages.stage.history.packed()).encode())

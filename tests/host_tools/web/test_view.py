@@ -34,6 +34,24 @@ def browser(folder: Path) -> Iterator[Browser]:
         assert browser.errors() == []
 
 
+def test_the_browsers_command_line_has_no_secret(tmp_path: Path, monkeypatch) -> None:
+    opener, words = tmp_path / "browser", tmp_path / "words"
+    opener.write_text(f'#!/bin/sh\necho "$@" > {words}.new && mv {words}.new {words}\n')
+    opener.chmod(0o700)
+    with opened() as browser:
+        monkeypatch.setenv("BROWSER", str(opener))
+        monkeypatch.setenv("HOME", str(tmp_path))
+        with viewed(tmp_path, "--nodes", "1", "--slow", "1", "--browser") as address:
+            browser.wait(words.exists)
+            (file,) = tmp_path.glob("raftctl-view-*")
+            assert words.read_text().strip() == file.as_uri() and not file.stat().st_mode & 0o77
+
+            browser.driver.get(file.as_uri())
+
+            assert browser.leader() == 1 and browser.driver.current_url == address
+    assert not file.exists()
+
+
 def test_the_ring_shows_the_leader_that_status_names(browser: Browser, folder: Path) -> None:
     file = next(folder.glob("raft-view-*/cluster.toml"))
 
