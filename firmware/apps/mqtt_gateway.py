@@ -6,7 +6,8 @@
     home/set/KEY     writes that key: JSON, or else text. Don't retain these messages
     home/leader      the number of the node that is the gateway, every 5 s
 
-In KEY, `%`, `+` and `#` are written as in a URL. `user` and `password` are further settings.
+In KEY, `%`, `+` and `#` are written as in a URL.
+If the broker needs a login, put it into [mqtt] of secrets.toml: `raftctl` passes it on.
 After an outage or a failover, all keys are published again.
 
 umqtt.simple, which an ESP32's MicroPython has built in, blocks in each call: for many seconds if
@@ -31,6 +32,7 @@ TIMEOUT_S = 10  # for an answer of the broker
 node = Node.from_config()
 settings = node.settings
 topic = settings["topic"]
+user, password = settings.get("_mqtt_login", ("", ""))
 shared = node.dict(topic)
 
 
@@ -41,7 +43,7 @@ async def gateway():
         # All nodes have one client id: the broker drops a deposed leader when the next connects.
         client = MQTTClient(
             ("raft-" + topic).encode(), settings["broker"], settings["port"],
-            settings.get("user", "").encode() or None, settings.get("password", "").encode(), 30,
+            user.encode() or None, password.encode(), 30,
         )  # fmt: skip
         try:
             await serve(client, published)

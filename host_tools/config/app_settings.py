@@ -3,7 +3,19 @@
 import math
 from collections.abc import Mapping
 from datetime import date, time
+from pathlib import Path
 from typing import Any
+
+from host_tools.config.secrets_file import Secrets
+
+LOGIN = "_mqtt_login"  # as in firmware/apps/mqtt_gateway.py
+
+
+def login(main: Path, secrets: Secrets) -> dict[str, list[str]]:
+    """The setting with the broker's login, for an app whose main file names that setting."""
+    if secrets.mqtt and LOGIN.encode() in main.read_bytes():
+        return {LOGIN: [secrets.mqtt.username, secrets.mqtt.password]}
+    return {}
 
 
 def config(app: Mapping[str, Any]) -> dict[str, Any]:

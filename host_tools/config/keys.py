@@ -63,15 +63,13 @@ def ensure(cluster_file: Path, cluster: str) -> bool:
 
 def credentials(described: Cluster) -> list[access.Credential]:
     """What this machine may ask the nodes by, the best first. Raises SecretsError."""
-    if described.of_client:
-        own_keys = seal.keys_of(of_client(described, described.of_client), described.name)
-        return [access.credential(key, access.OWNER, access.ADMIN) for key in own_keys]
     own = secrets_file.load(secrets_file.path_beside(described.path))
-    if own.credential and not own.keys:
+    if own.credential and not own.keys and not described.of_client:
         made = own.credential
         role = access.ROLES.index(made.role)
         return [access.Credential(made.key_number, made.number, role, unhexlify(made.key))]
-    keys = seal.keys_of(of(described.path), described.name)
+    held = of_client(described, described.of_client) if described.of_client else of(described.path)
+    keys = seal.keys_of(held if described.may_use_old_key else held[:1], described.name)
     return [access.credential(key, access.OWNER, access.ADMIN) for key in keys]
 
 

@@ -223,6 +223,7 @@ class Cluster:
     settings: BoardSettings = field(default_factory=BoardSettings)
     room_kb: int = 0
     clock: Clock = Clock()
+    may_use_old_key: bool = True  # for requests, while secrets.toml has two keys
     # What dry runs have seen of its apps. No file has this, so a command has to pass it on.
     recordings: "Recordings" = field(default_factory=dict, compare=False, repr=False)
 

@@ -167,6 +167,8 @@ def _config(cluster: Cluster, member: Member, app: Path | None, hardware: Path) 
         config.setdefault("desk", {})["share_clock"] = sharing_mode
     if app is not None:
         config |= app_settings.config(cluster.app_of(member) | {"name": app.stem})
+        secrets = secrets_file.load(secrets_file.path_beside(cluster.path))
+        config["app"] |= app_settings.login(app, secrets)
         config |= timing.started_clock(config, app)
         config["entry"] = APP_ENTRY
         sources = conflicts.sources_beside(app)

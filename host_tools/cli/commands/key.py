@@ -36,17 +36,18 @@ ANEW = "Then clients with a credential need a new one: `raftctl credential`."
 def key() -> None:
     """Show or change the cluster's key.
 
-    Nodes ignore datagrams that aren't authenticated with the key, which is in secrets.toml. If it
-    may have leaked, for example with a lost board, rotate it without downtime:
+    Nodes ignore datagrams that aren't authenticated with the key, which is in secrets.toml. To
+    rotate it without downtime:
 
     \b
       raftctl key rotate    puts a new key into secrets.toml, beside the old one
-      raftctl deploy        gives both to the boards (nodes on a desk: restart
-                            each)
+      raftctl deploy        gives both to the boards, by cable (nodes on a desk:
+                            restart each)
       raftctl key finish    drops the old one, once all nodes have the new one
       raftctl deploy        removes it from the boards
 
-    If a step is interrupted, repeat it.
+    If a step is interrupted, repeat it. After a theft, no board may hold both keys, since the old
+    one gives full control: see `raftctl manual security rotation`.
     """
 
 
@@ -119,6 +120,10 @@ def rotate(cluster_file: Path) -> None:
     )
     _tell_restart(described, list(described.nodes))
     click.echo("  raftctl key finish")
+    if described.has_boards:
+        click.echo(
+            "`deploy` needs the boards on USB. After a theft: `raftctl manual security rotation`."
+        )
 
 
 @key.command()
@@ -151,7 +156,7 @@ def finish(cluster_file: Path, force: bool, timeout: float) -> None:
         click.echo(_too_busy(found))
     if left:
         click.echo("Until this is done, nodes still accept the old one:")
-        _tell_restart(described, left)
+        _tell_restart(described, left, at_once=bool(found.lacking))
         click.echo(ANEW)
 
 
@@ -188,8 +193,8 @@ def _check_clients(described: Cluster, newest: int) -> None:
     """Raises Failure where a client board would be shut out."""
     if lacking := " ".join(map(str, client_boards.lacking_key(described, newest))):
         raise Failure(
-            f"client boards may lack the key {label(newest)}: `raftctl deploy {lacking}`. Those "
-            "that sleep aren't asked: once they have it, finish with --force",
+            f"client boards may lack the key {label(newest)}: `raftctl deploy {lacking}`, by "
+            "cable. Those that sleep aren't asked: once they have it, finish with --force",
             NOT_POSSIBLE,
         )
 

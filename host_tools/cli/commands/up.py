@@ -129,6 +129,12 @@ def up(
 @change_outputs_option
 @cut_runs_option
 @click.option(
+    "--old-key-is-secret",
+    is_flag=True,
+    help="Send a new cluster key or Wi-Fi password over the network, encrypted with the key that "
+    "the boards have now. Never pass it after a theft.",
+)
+@click.option(
     "--check",
     "only_check",
     is_flag=True,
@@ -144,6 +150,7 @@ def deploy(
     force: bool,
     change_outputs: bool,
     cut_runs: bool,
+    old_key_is_secret: bool,
     only_check: bool,
     yes: bool,
     backup: Path | None,
@@ -172,8 +179,9 @@ def deploy(
     if only_check:
         return check.report(described, as_json, force)
     options = Options(
-        force=force, at_once=at_once, change_outputs=change_outputs, cut_runs=cut_runs
-    )
+        force=force, at_once=at_once, change_outputs=change_outputs, cut_runs=cut_runs,
+        is_old_key_secret=old_key_is_secret,
+    )  # fmt: skip
     _deploy(described, nodes, names, options, yes, backup, as_json)
 
 

@@ -67,7 +67,8 @@ def built(config: Mapping[str, Any], described: Cluster | None = None) -> Built:
 
 def _app_of(config: Mapping[str, Any]) -> dict[str, Any]:
     """The table [app], without what a deployment adds to it."""
-    return {key: value for key, value in config.get("app", {}).items() if key != page.SETTING}
+    added = page.SETTING, app_settings.LOGIN
+    return {key: value for key, value in config.get("app", {}).items() if key not in added}
 
 
 def outputs(described: Cluster, member: Member) -> frozenset[Output]:
@@ -84,8 +85,23 @@ def record(
     guarded = outputs(described, described.everyone[config["id"]])
     app = _app_hash(config, described)
     known = built(config, described).symbols
-    symbols.save(described.folder, config["id"], deployed, known, has_run, guarded, app)
+    wifi = _wifi_hashes(config)
+    symbols.save(described.folder, config["id"], deployed, known, has_run, guarded, app, wifi)
     board_plan.save_inputs(described.folder, config["id"], built(config, described))
+
+
+def changes_wifi(described: Cluster, config: Mapping[str, Any]) -> bool:
+    """Whether the last deployment from this folder had the same key, and another Wi-Fi."""
+    return any(
+        symbols.wifi_hashes(described.folder, config["id"]).get(key, wifi) != wifi
+        for key, wifi in _wifi_hashes(config).items()
+    )
+
+
+def _wifi_hashes(config: Mapping[str, Any]) -> dict[str, str]:
+    """By the hash of each key, that of the key and the Wi-Fi together."""
+    wifi = json.dumps(config.get("wifi"), sort_keys=True)
+    return {sha256(key.encode()): sha256((key + wifi).encode()) for key in config["keys"]}
 
 
 def _app_hash(config: Mapping[str, Any], described: Cluster) -> str:
@@ -131,6 +147,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
             main = building.main_file(app["name"], described.folder)
             config["source"] = app_folder.source_id(main, described.app)
             config |= timing.started_clock(config, main) | opened_keys.followed(config, main)
+            config["app"] |= app_settings.login(main, secrets)
         if made.shared:
             config["shared"] = list(made.shared)
     if "small_heap" in config["board"]:
@@ -167,18 +184,14 @@ def _uses_tls(app: Mapping[str, Any], kind: Board, project: Path) -> bool:
 
 
 def mark(config: Mapping[str, Any], micropython: str, described: Cluster) -> str:
-    """What tells one deployment from another, without what must not be told. Nodes that differ in
-    their number alone have the same.
+    """What tells one deployment from another. Nodes that differ only in id have the same.
+
+    It covers the passwords, and can't confirm a guess at one, because it covers the keys too.
 
     micropython: the version that it runs on.
     """
-    unmarked = "id", "wifi", "deployed", "source"
-    public = {key: value for key, value in config.items() if key not in unmarked}
-    public["ssid"] = config.get("wifi", {}).get("ssid")
-    public["keys"] = [keys.number(key, config["cluster"]) for key in config["keys"]]
-    if "credential" in config:
-        public["credential"] = {**config["credential"], "key": ""}
-    parts = [micropython, json.dumps(public, sort_keys=True)]
+    marked = {key: config[key] for key in config.keys() - {"id", "deployed", "source"}}
+    parts = [micropython, json.dumps(marked, sort_keys=True)]
     parts += [f"{path} {sha256(data)}" for path, data in sorted(files(config, described).items())]
     return sha256("\n".join(parts).encode())[:8]
 

@@ -1,7 +1,12 @@
 """Apps that hang, leak or fail on three deployed boards, for ten minutes of virtual time."""
 
+import subprocess
+from dataclasses import replace
+
 import pytest
 
+from host_tools.config.free_ports import free_port
+from host_tools.config.secrets_file import Login
 from host_tools.device.messages.app_failures import LONG_MS
 from tests.boards import deployed
 from tests.boards.apps import umqtt
@@ -204,6 +209,23 @@ def test_a_board_with_a_weak_signal_keeps_its_access_point_until_its_run_ends(bu
     (lines,) = [lines for lines in map(house.lines, house.boards) if "the run begins" in lines]
     told = [line for line in lines if "the run" in line or "wifi_down" in line]
     assert told[:2] == ["the run begins", "the run ends"]
+
+
+def test_the_gateway_logs_in_by_secrets_toml(build, broker, tmp_path, monkeypatch):
+    passwords, port = tmp_path / "passwords", free_port()
+    subprocess.run(["mosquitto_passwd", "-b", "-c", passwords, "raft", "hunter22"], check=True)
+    broker.switch_off()
+    with (tmp_path / "mosquitto.conf").open("a") as file:
+        file.write(f"listener {port} 127.0.0.1\npassword_file {passwords}\n")
+    broker.switch_on()
+    secrets = replace(deployed.SECRETS, mqtt=Login("raft", "hunter22"))
+    monkeypatch.setattr(deployed, "SECRETS", secrets)
+
+    house = build("", "mqtt_gateway", broker=HOST, port=port, topic="home", password="wrong")
+
+    house.until(lambda: "home/leader" in dict(broker.messages), 20)
+    other = replace(house.described, app={"name": "shared_settings", "pin": 4})
+    assert "hunter22" not in str(deployed.config(other, 1))
 
 
 def test_the_gateway_lives_through_an_outage_and_a_failover(build, broker):

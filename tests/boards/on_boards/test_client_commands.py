@@ -41,7 +41,7 @@ def test_up_status_and_doctor_treat_a_client_like_the_other_boards(tmp_path):
         desk.told("key rotate")
         desk.told("deploy", "1", "--port", str(node.port))
         assert "`raftctl deploy 11`" in desk.run("key finish").stderr
-        desk.told("deploy", "11", "--port", str(node.port))
+        desk.told("deploy", "11", "--port", str(node.port), "--old-key-is-secret")
         desk.told("key finish")
 
         client.unplug()

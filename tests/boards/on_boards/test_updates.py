@@ -450,7 +450,8 @@ def test_a_new_key_and_new_ports_reach_boards_by_the_network(built: Built) -> No
     key_rotation.begin(house.described)
     moved = {i: replace(node, port=PORT + 1) for i, node in house.described.nodes.items()}
     house.change(nodes=moved)
-    assert [job.problem for job in house.deploy(secrets_file.load(own))] == [""] * 3, house.said()
+    jobs = house.deploy(secrets_file.load(own), is_old_key_secret=True)
+    assert [job.problem for job in jobs] == [""] * 3, house.said()
 
     key_rotation.finish(house.described)
     assert [job.problem for job in house.deploy(secrets_file.load(own))] == [""] * 3, house.said()

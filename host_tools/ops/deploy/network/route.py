@@ -8,6 +8,7 @@ from functools import partial
 from host_tools.client.reports.overview import foreign_of
 from host_tools.client.reports.status import Statuses
 from host_tools.client.transport import busy
+from host_tools.config import keys
 from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
 from host_tools.device.flashing import Report
@@ -15,7 +16,7 @@ from host_tools.ops import client_boards, ota
 from host_tools.ops.deploy import measure, plan
 from host_tools.ops.deploy.checks import output_changes, output_survey
 from host_tools.ops.deploy.checks.old_boards import OldBoards
-from host_tools.ops.deploy.job import TROUBLE, Job, NotUp
+from host_tools.ops.deploy.job import TROUBLE, Job, NotTried, NotUp
 from host_tools.ops.deploy.network import network
 from host_tools.ops.deploy.network.transfer import Transfer
 from host_tools.ops.deploy.outcome import Deployed, DeployError
@@ -72,6 +73,15 @@ class NetworkRoute(Route):
 
     def check(self, job: Job) -> None:
         self._old_boards.check_reached(job)
+        newest, *older = (keys.number(key, job.cluster.name) for key in self._secrets.keys)
+        lacks_key = older and not (job.status and newest in job.status.key_numbers)
+        has_news = lacks_key or plan.changes_wifi(job.cluster, job.config)
+        if has_news and not self._options.is_old_key_secret:
+            raise NotTried(
+                f"it was left as it is: the new {'key' if lacks_key else 'Wi-Fi password'} would "
+                "be readable with the key that it has now; plug it in, or pass "
+                "--old-key-is-secret if nobody else can have that key"
+            )
         network.check(_reached(job), job.config, job.cluster, self._options.force)
 
     def send_ahead(self, job: Job, turn: Turn) -> bool:
@@ -85,7 +95,7 @@ class NetworkRoute(Route):
             network.shorten_start(_reached(job), node)
             check_levels = partial(self.check_levels, job)
             self._ahead[node] = network.send_ahead(
-                _reached(job), job.config, job.cluster, turn, check_levels, self.cleanup
+                self._for_files(job), job.config, job.cluster, turn, check_levels, self.cleanup
             )
             turn.report("waiting for its turn", None)
         return True
@@ -117,7 +127,9 @@ class NetworkRoute(Route):
         if job.member.id not in self._ahead and not job.is_busy:
             network.shorten_start(_reached(job), job.member.id)
         ahead = self._ahead.get(job.member.id)
-        done = network.deploy(_reached(job), job.config, job.cluster, turn, check_levels, ahead)
+        done = network.deploy(
+            self._for_files(job), job.config, job.cluster, turn, check_levels, ahead
+        )
         if not (done.failure or done.is_on_trial):
             plan.record(job.cluster, job.config, done.mark)
         return done
@@ -147,6 +159,16 @@ class NetworkRoute(Route):
         """End the board's trial as a failure, if it is still going on."""
         job.has_rolled_back = network.roll_back(_reached(job), job.member.id, job.mark)
         job.is_on_trial = False
+
+    def _for_files(self, job: Job) -> ota.Reached:
+        """The board, reached under the newest key alone: its files hold keys and passwords.
+
+        `check` isn't enough. A status under the old key can be forged, and a client repeats a lost
+        datagram under its other key.
+        """
+        reached = _reached(job)
+        described = replace(reached.described, may_use_old_key=self._options.is_old_key_secret)
+        return replace(reached, described=described)
 
 
 def mark_foreign(jobs: list[Job], statuses: Statuses) -> set[int]:
