@@ -98,7 +98,9 @@ class Rehearsal:
         self._stage.deadline_s = time.process_time() + EXPERIMENT_S
         comparison = Comparison(self._stage, self._findings, self._led)
         for name, place in self._recorder.jobs.items():
-            was_played = comparison.examine(name)
+            was_played = comparison.examine(
+                name, [one for one in self._recorder.jobs if one != name]
+            )
             if time.process_time() > self._stage.deadline_s:
                 text = "the dry run took too long to try all takeovers of this job and later ones"
                 self._findings.add_warning(place, text)

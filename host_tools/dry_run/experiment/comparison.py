@@ -2,9 +2,10 @@
 
 import math
 import re
+from collections.abc import Iterable, Iterator
 
 from host_tools.dry_run.app_code import Place
-from host_tools.dry_run.experiment.player import TAKEOVER_S, Inputs, Job, Play, Wait
+from host_tools.dry_run.experiment.player import TAKEOVER_S, Inputs, Job, Moment, Play, Wait
 from host_tools.dry_run.experiment.report import Report
 from host_tools.dry_run.experiment.roles import Roles
 from host_tools.dry_run.experiment.stage import Stage
@@ -34,11 +35,16 @@ class Comparison:
             if HARMLESS.search(line)
         }
 
-    def examine(self, name: str) -> bool:
-        """Return whether the job could be played."""
-        self._plays: dict[Inputs, Play] = {}
-        if not (job := self._play_undisturbed(name)):
-            return False
+    def examine(self, name: str, others: Iterable[str]) -> bool:
+        """Return whether the job could be played. It may need what one of the others stores."""
+        for start in self._starts(others):
+            self._stage.start = start
+            self._plays: dict[Inputs, Play] = {}
+            if not (job := self._play_undisturbed(name)):
+                return False
+            if job.is_run or any(play.trace.subjects() for play in self._plays.values()):
+                break
+        assert job
         self._job, plays = job, self._plays.values()
         exempt = self._stage.buses | {
             subject
@@ -55,6 +61,8 @@ class Comparison:
             for wait in waits:
                 self._cut_off(inputs, wait, [one for one in subjects if one in wait.sizes])
                 self._leave_tasks(inputs, wait)
+            if "create_task" in self._stage.code.mentioned and not job.is_run:
+                self._leave_own_tasks(inputs, subjects)
             if job.is_run and not job.is_resumed and (latch := self._roles.latch(play)):
                 self._report.left_open(*latch)
             for wait in reversed(waits):  # The later ones repeat more.
@@ -62,6 +70,15 @@ class Comparison:
                     self._take_over(inputs, wait, [one for one in subjects if one in wait.sizes])
         self._report.untried(self._marked)
         return True
+
+    def _starts(self, others: Iterable[str]) -> Iterator[Moment]:
+        """An empty store, and then those that these jobs have at their first and last waits."""
+        yield (blank := self._stage.blank)
+        for name in others:
+            self._stage.start = blank
+            waits = [*self._stage.play(name, INPUTS[0])[1].waits.values()]
+            for wait in waits[:1] + waits[1:][-1:]:
+                yield blank._replace(logs=wait.moment.logs)
 
     def _play_undisturbed(self, name: str) -> Job | None:
         """Keep the plays that differ."""
@@ -94,17 +111,29 @@ class Comparison:
                     self._report.left_on(subject, wait, pulse, usual.rest(subject), is_load)
 
     def _leave_tasks(self, inputs: Inputs, wait: Wait) -> None:
-        """A run may switch a load by a variable, which a task or a timer follows."""
-        play, usual = self._plays[inputs], self._plays[inputs].trace
+        """A run may switch a load by a variable or a key, which other code follows."""
+        usual = self._plays[inputs].trace
         others = {one for one in usual.before if one.kind in (Kind.PIN, Kind.PWM)}
         others -= {*usual.subjects(), *usual.lingering, *self._left_on}
-        if others and play.has_tasks and usual.is_finished and self._job.is_run and wait.stack:
+        if others and usual.is_finished and self._job.is_run and wait.stack:
             after = self._stage.play(self._job.name, inputs, cut_at=wait.number)[1].trace
             for subject, event in after.lingering.items():
                 if subject in others and not self._marked.intersection(event.stack):
                     self._left_on.add(subject)
                     is_load = self._roles.is_load(subject, [Pulse(event, 0, False, math.inf)], True)
                     self._report.left_to_task(subject, wait, event, is_load)
+
+    def _leave_own_tasks(self, inputs: Inputs, subjects: list[Subject]) -> None:
+        """The tasks that a job starts aren't cancelled with it."""
+        usual = self._plays[inputs].trace
+        if subjects := [one for one in subjects if one.kind is not Kind.GUARDED]:
+            after = self._stage.play(self._job.name, inputs, cut_at=0)[1]
+            for subject in {*subjects} - self._left_on:
+                pulses = (one for one in after.trace.pulses(subject, usual) if one.start.stack)
+                if len(late := [one for one in pulses if one.start.at_s > after.returned_s]) > 1:
+                    self._left_on.add(subject)
+                    is_load = self._roles.is_load(subject, late, False)
+                    self._report.outlived(subject, late[0].start, is_load)
 
     def _can_stay_on(self, subject: Subject) -> bool:
         if subject.kind is Kind.GUARDED or subject.is_action or subject in self._left_on:
@@ -150,6 +179,8 @@ class Comparison:
             return False
         if self._job.is_run:
             return subject.kind is not Kind.GUARDED or wait.number >= SLACK_ROUNDS
+        if self._roles.is_position(subject, usual):
+            return False
         # A job that has booked a pulse in the store decides itself what a takeover does about it.
         writes = (e for one in wait.sizes if one.kind is Kind.KEY for e in usual.events[one])
         return not (pulse and any(0 <= pulse.start.at_s - one.at_s < BOOKING_S for one in writes))

@@ -96,7 +96,7 @@ class Play:
     reached: set[Place] = field(default_factory=set)  # the lines of its sleeps, and their callers
     has_inputs: bool = False  # whether others might lead elsewhere
     has_handlers: bool = False
-    has_tasks: bool = False  # or timers, which may act for the job
+    returned_s: float = math.inf  # when the job's function has ended
     was_silent: bool = False  # whether a device hasn't replied as a real one might
 
 
@@ -118,6 +118,7 @@ class Player:
         self._is_counted = cache(self._has_counted_rounds)
         self._has_booted = self._is_loaded = self._has_failed = False
         self._run: Run | None = None
+        self._sleepers = 1  # of the job's tasks, at its last wait
 
     # The app's start
 
@@ -226,15 +227,14 @@ class Player:
             if number == cut_at:
                 self._cut_off()
                 self._simulation.run(LOCK_S, self._task.done)
-            witness.has_ended = True
-            for _ in range(LAST_TURNS):  # A timer or a task may clean up after it, or go on.
+            for turn in range(LAST_TURNS):  # A timer or a task may clean up after it, or go on.
+                witness.has_ended = turn > 0
                 self._skip(DAY_S / LAST_TURNS)
                 self._catch_up()
         play.trace.end_s, witness.trace = witness.now_s(), Trace()
         readings = getattr(self._boot.node, "readings", None)
         play.has_inputs = bool(self._boot.board.circuit.used or readings or self._switches)
         play.has_handlers = bool(self._boot.chip.handlers)
-        play.has_tasks = bool(clock.sleeps or self._boot.chip.alarms)
         play.was_silent = self._around.reliance == Reliance.SILENCE
         return play
 
@@ -249,11 +249,12 @@ class Player:
         except Exception:  # The rehearsal reports it.
             self._has_failed = True
         finally:
+            self._play.returned_s, self._witness.is_online = self._witness.now_s(), True
             for output in self._outputs:
                 output.make_safe()
 
     def _cut_off(self) -> None:
-        self._witness.is_online = False
+        self._witness.is_online = self._task.done()  # The outage lasts until the job has ended.
         self._task.cancel()
 
     def _sleeps(self, patience_s: float) -> list[Sleep]:
@@ -261,13 +262,14 @@ class Player:
         sleeps, run = self._boot.app_clock.sleeps, self._simulation.run
 
         def is_asleep() -> bool:
-            return self._task.done() or any(one.label is not None for one in sleeps)
+            return sum(one.label is not None for one in sleeps) >= self._sleepers
 
         self._catch_up()
         if not run(patience_s, is_asleep) and not sleeps:
-            run(LOCK_S, is_asleep)
+            run(LOCK_S, lambda: self._task.done() or is_asleep())
         self._catch_up()
         own = [one for one in sleeps if one.label is not None]
+        self._sleepers = max(1, len(own))
         return own if own or self._task.done() else [*sleeps]
 
     def _catch_up(self) -> None:

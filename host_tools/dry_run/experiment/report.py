@@ -75,8 +75,15 @@ class Report:
     def left_to_task(self, subject: Subject, wait: Wait, event: Event, is_certain: bool) -> None:
         text = (
             f"this line keeps {subject.name} on for ever if the job is interrupted "
-            f"{self._at(wait)}, and otherwise not: reset the job's variable in `finally:`, or let "
-            "the job switch a node.output()"
+            f"{self._at(wait)}, and otherwise not: let the job switch a node.output(), or reset "
+            "in `finally:` a variable that this line follows"
+        )
+        self._add(subject, event, text, is_certain)
+
+    def outlived(self, subject: Subject, event: Event, is_certain: bool) -> None:
+        text = (
+            f"this line goes on with {subject.name} after the job is interrupted, beside the next "
+            "board: await its function in the job, or cancel its task in `finally:`"
         )
         self._add(subject, event, text, is_certain)
 

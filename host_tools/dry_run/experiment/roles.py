@@ -21,6 +21,8 @@ class Roles:
         self, job: Job, plays: Collection[Play], exempt: Set[Subject], led: Subject
     ) -> None:
         self._job, self._exempt, self._led = job, exempt, led
+        subjects = (one for play in plays for one in play.trace.subjects())
+        self._switched = {one for one in subjects if not one.is_action}
         self._guarded = [
             pulse
             for play in plays
@@ -77,12 +79,25 @@ class Roles:
         is_motion = subject.kind is Kind.SERVO or len(holds) >= STEPS and max(holds) < STEP_S
         if is_motion and not is_left_on:
             return True
-        if subject == self._led or median(holds or [0]) <= SIGNAL_S:
+        is_signal = median(holds or [0]) <= SIGNAL_S and not self._is_purpose(subject, pulses)
+        if subject == self._led or is_signal:
             return False
         # A plain pin needs no such supply, since it could be guarded itself.
         supplies = self._guarded * (subject.kind is not Kind.PIN)
         alone = (one for one in pulses if not any(map(one.overlaps, supplies)))
         return not self._guarded or any(pulse.is_whole for pulse in alone)
+
+    def _is_purpose(self, subject: Subject, pulses: list[Pulse]) -> bool:
+        """A signal comes often, or accompanies something else that the job switches."""
+        is_rare = all(b.start.at_s - a.end_s > EARLY_S for a, b in pairwise(pulses))
+        return is_rare and subject.kind is Kind.PIN and self._switched <= {subject, self._led}
+
+    def is_position(self, subject: Subject, trace: Trace) -> bool:
+        """A servo that gets another angle at each move stays still if it gets the last again."""
+        events = trace.events[subject] if subject.kind is Kind.SERVO else []
+        moves = [(a.value, b.value) for a, b in pairwise(events) if a.value]
+        is_stepwise = all(not b for _, b in moves) and all(a != b for a, b in pairwise(moves))
+        return len(moves) > 1 and is_stepwise
 
 
 def _is_of_bus(events: list[Event], trace: Trace) -> bool:

@@ -23,19 +23,20 @@ class Stage:
         self.deadline_s = math.inf  # of the processor's time
         self._simulation, self._board = simulation, board
         self._new_files = Path(shutil.copytree(self.files, f"{self.files}-new"))
-        self._blank = Moment.of(simulation, simulation.timeline.utc())
+        self.blank = Moment.of(simulation, simulation.timeline.utc())
+        self.start = self.blank  # of the plays that take nothing over
 
     def play(
-        self, name: str, inputs: Inputs, start: Moment | None = None, *, cut_at: int = -1,
+        self, name: str, inputs: Inputs, taken: Moment | None = None, *, cut_at: int = -1,
         rounds: int = 0, until_s: float = math.inf,
     ) -> tuple[Job | None, Play]:  # fmt: skip
         """The job is None if the app didn't get that far. The rest is for `Player.perform`."""
-        simulation, moment = self._simulation, start or self._blank
+        simulation, moment = self._simulation, taken or self.start
         self.clear()
         shutil.rmtree(self.files)
         shutil.copytree(self._new_files, self.files)
         simulation.timeline.start_utc = round(moment.utc - simulation.now / 1000)
-        player = Player(simulation, self.code, name, inputs, start, self.buses, self.deadline_s)
+        player = Player(simulation, self.code, name, inputs, taken, self.buses, self.deadline_s)
         self._board.on_boot = player.watch
         for id, board in simulation.boards.items():
             board.flash.data[:], own_nvs = moment.logs[id]

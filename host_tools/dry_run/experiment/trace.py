@@ -61,7 +61,7 @@ class Trace:
     """is_finished: nothing would follow after `end_s`. before: the levels at the job's start.
 
     unchanged: where the job has first set a pin to the level that it had. transfers: by SPI.
-    lingering: where a task or a timer has switched something on after the job's end.
+    lingering: where something was switched on that is on at any time after the job's end.
     """
 
     events: dict[Subject, list[Event]] = field(default_factory=lambda: defaultdict(list))

@@ -49,8 +49,10 @@ class Witness:
 
     def note_level(self, subject: Subject, level: object) -> None:
         events = self.trace.events[subject]
-        if self.has_ended and level not in (self.trace.before.get(subject, 0), None):
+        if self.has_begun and level not in (self.trace.before.get(subject, 0), None):
             self.trace.lingering.setdefault(subject, Event(self.now_s(), level, tuple(callers())))
+        elif not self.has_ended:
+            self.trace.lingering.pop(subject, None)
         if not self.has_begun:
             self.trace.before[subject] = level
         elif level == (events[-1].value if events else self.trace.before.get(subject)):
@@ -125,6 +127,10 @@ class Witness:
     def _watch_store(self, boot: Boot, firmware: Any) -> None:
         """A write is an action only if it may build on what the job has read of that key."""
 
+        def reach(*arguments: object) -> None:
+            if IS_JOB.get() and not self.is_online:
+                raise plain.Unknown("the board is cut off")
+
         def note_read(key: bytes) -> None:
             if IS_JOB.get():
                 self._read_keys.add(key)
@@ -146,6 +152,7 @@ class Witness:
         }  # fmt: skip
         plain = firmware.requests
         watched = {name: _after(watchers[name], getattr(plain, name)) for name in watchers}
+        watched |= {name: _after(reach, watched[name]) for name in watched if name != "own_value"}
         firmware.requests = module("requests", plain, **watched)
 
     def _answer_as_servers(self) -> None:

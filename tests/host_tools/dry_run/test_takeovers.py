@@ -60,6 +60,15 @@ def followed(body, line="plain(wanted)  # here"):
     return run(f"global wanted\n{body}").replace("litres = 0", f"litres = wanted = 0\n{task}")
 
 
+def beside(other, app):
+    return app.replace("litres = 0", f"litres = 0\n{other}")
+
+
+WATCHER = "@book.on_change\ndef follow(key, value):\n plain(value)  # here"
+ISSUER = "@node.schedule('b', at='07:00')\nasync def issue(run): await book.set('bed', 300)"
+FEEDER = "async def feed():\n while True:\n  await asyncio.sleep(7200)\n  await meals.add()  # here"
+
+
 def latched(app):
     body = "relay.on()  # here\n~(0.1); relay.off(); ~(600); closer.on(); ~(0.1); closer.off()"
     return app(body).replace("litres = 0", "litres, closer = 0, node.output(25, 'a')")
@@ -70,6 +79,14 @@ STAYS, TWICE, MEASURES = "stays on", "once if nothing fails, but 2 times", "loop
 REFUSED = {
     followed("wanted = 1; ~(60); wanted = 0"): "keeps pin 27 on for ever",
     followed("wanted = 1; ~(60); wanted = 0", "plain(wanted and not plain())  # here"): "keeps pin",
+    beside(WATCHER, run("await book.set('on', 1); ~(60); await book.set('on', 0)")): "keeps pin 27",
+    beside(FEEDER, lasting("asyncio.create_task(feed())\nwhile True: ^(600)")): "goes on with",
+    beside(
+        ISSUER, loop("for bed in book:\n" + indent(DOSE, " ") + " await book.delete(bed)\n^(5)")
+    ): "for 9.5 s",
+    run("try:\n plain.on()  # here\n ~(60)\nfinally: await book.set('on', 0); plain.off()"): STAYS,
+    run("plain.on()  # here\n~(0.5); plain.off()"): STAYS,
+    loop("plain.on()  # here\ntime.sleep(0.5); plain.off(); ^(86400)"): "for 0.5 s if nothing",
     latched(run): "a latching valve would stay open",
     run("relay.on()\nplain.on()  # here\n~(9); plain.off()"): STAYS,
     run(
@@ -190,6 +207,7 @@ WARNED = {
     loop("plain.value(book.local('pump', 0))  # here\n^(1)"): "pin 27 was never on",
     run("if node.id == 250: await dose()")
     + "\nasync def dose(): await asyncio.sleep(9)  # here": "never came",
+    run("relay.on()\nplain.on()  # here\n~(0.5); plain.off(); ~(60)"): STAYS,
     run("led.on()  # here\n~(60); led.off()"): STAYS,
     run("relay.on()\nfan.duty(900)  # here\n~(60); fan.duty(0)"): STAYS,
     loop("plain.on()  # here\n^(0.5); plain.off(); ^(0.5)"): STAYS,
@@ -199,6 +217,14 @@ WARNED = {
 SOUND = [
     followed("try: wanted = 1; ~(60)\nfinally: wanted = 0"),
     followed("relay.on(); ~(60)", "plain(not plain())"),
+    beside(
+        FEEDER, lasting("task = asyncio.create_task(feed())\ntry: ^(1e5)\nfinally: task.cancel()")
+    ),
+    run("try: plain.on(); ~(60)\nfinally: plain.off(); await book.set('on', 0)"),
+    lasting(
+        "old = 0\nwhile True:\n if old != (new := 40 + (node.utc() or 0) // 28800 % 3 * 30):\n"
+        "  old = new; servo.duty(new); time.sleep(1); servo.duty(0)\n ^(600)"
+    ),
     latched(resumed),
     loop("bus.readfrom_mem(64, 1, 2); ^(5); bus.readfrom_mem(64, 2, 2); ^(9)"),
     run(
