@@ -32,6 +32,7 @@ from raft.interpreter import draw, sync, sync_folder
 from raft.node.capacity import table as capacity
 from raft.node.server import admin, watchers
 from raft.refusals import StoreError
+from raft.standalone.preload import preload
 from raft.state import counters, expiry, job_keys, kv, listing, machines, padded, records, sessions
 from raft.state.machines import EXPIRING, Machines
 from raft.storage import files as log_files
@@ -95,6 +96,7 @@ __all__ = [
     "node_parameters",
     "overruns",
     "padded",
+    "preload",
     "read_note",
     "reading_form",
     "reading_keys",

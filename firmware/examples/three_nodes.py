@@ -6,9 +6,10 @@ import sys
 from raft import Node
 
 ADDRESSES = {1: "127.0.0.1:7101", 2: "127.0.0.1:7102", 3: "127.0.0.1:7103"}
+ID = int(sys.argv[1])
 
 with open("raft.key") as file:
-    node = Node.from_addresses(int(sys.argv[1]), ADDRESSES, file.read())
+    node = Node.from_addresses(ID, ADDRESSES, file.read(), device="raft-log-%d" % ID)
 visits = node.counter("visits")
 
 

@@ -63,8 +63,8 @@ class Node(Driver):
         output off: it must join the lock's job, and watch its time, as board/app/guard.py does.
 
     Under main.py those are the board's partition and the board itself (board/start.py). Otherwise
-    they are standalone/default_folder.py's folder and standalone/standalone.py, which refuses
-    outputs.
+    they are the folder `raft-log-ID` (manual/library.md) and standalone/standalone.py, which
+    refuses outputs.
 
     settings, nodes: the keys `app` and `nodes` of the configuration (dicts). timeout_ms: how long
     the cluster is asked at most, each time. runner: of its tasks (app/runner.py), from `begin` on.

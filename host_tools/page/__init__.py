@@ -7,6 +7,8 @@ import re
 from pathlib import Path
 
 PARTS = Path(__file__).resolve().parent / "parts"
+# They are read at once, since an upgrade may replace them under a view that runs.
+TEXTS = {file.name: file.read_text("utf-8") for file in PARTS.glob("[a-z]*.*")}
 # Each imports only earlier ones.
 MODULES = (
     "dom", "words", "phrases", "reports", "outcome", "runs", "history", "jobs", "readings",
@@ -44,21 +46,17 @@ def http_reply() -> bytes:
 
 def _assembled(sources: list[str], may_connect: str) -> str:
     """sources: the modules that fetch the data and start the page."""
-    modules = [_read(f"{name}.js") for name in (*MODULES, *sources)]
+    modules = [TEXTS[f"{name}.js"] for name in (*MODULES, *sources)]
     script = _stripped(IMPORT.sub("", "".join(modules)))
-    style = _stripped(_read("page.css"))
+    style = _stripped(TEXTS["page.css"])
     policy = (
         f"default-src 'none'; script-src {_digest(script)}; style-src {_digest(style)}; "
         f"img-src data:; connect-src {may_connect}; form-action 'none'; base-uri 'none'"
     )
-    text = _stripped(_read("page.html"))
+    text = _stripped(TEXTS["page.html"])
     for name, value in {"POLICY": policy, "STYLE": style, "SCRIPT": script}.items():
         text = text.replace(f"<!--{name}-->", value, 1)
     return text
-
-
-def _read(name: str) -> str:
-    return (PARTS / name).read_text(encoding="utf-8")
 
 
 def _stripped(text: str) -> str:

@@ -150,7 +150,7 @@ def test_the_manuals_state_machine_runs_as_printed(tmp_path, interpreter):
 @pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
 def test_every_callback_runs_and_a_failing_task_is_restarted(tmp_path, interpreter):
     program = """
-    node = Node.from_addresses(1, ADDRESSES, KEY)
+    node = Node.from_addresses(1, ADDRESSES, KEY, "log")
     settings, ran = node.dict("settings"), set()
     node.on_role(ran.add)
     settings.on_change(lambda key, value: ran.add(key))
@@ -223,7 +223,7 @@ def test_a_new_node_that_is_alone_shows_no_empty_store(tmp_path: Path, waits: bo
     program = f"""
     from raft.requests import NotCommitted
 
-    node = Node.from_addresses(1, {{**ADDRESSES, 2: ADDRESSES[1][:-1] + "2"}}, KEY)
+    node = Node.from_addresses(1, {{**ADDRESSES, 2: ADDRESSES[1][:-1] + "2"}}, KEY, "log")
     visits = node.counter("visits")
 
     async def main():
@@ -247,7 +247,7 @@ def test_a_new_node_that_is_alone_shows_no_empty_store(tmp_path: Path, waits: bo
 @pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
 def test_a_job_that_ignores_the_loss_of_its_lock_ends_the_program(tmp_path, interpreter):
     program = """
-    node = Node.from_addresses(1, ADDRESSES, KEY)
+    node = Node.from_addresses(1, ADDRESSES, KEY, "log")
 
     @node.exclusive("job", ttl_s=5)
     async def stubborn(number):
@@ -300,7 +300,7 @@ def test_a_log_that_is_anothers_or_emptied_is_not_trusted(tmp_path):
     asyncio.run(start(1, ADDRESSES))
     """
     expected = (
-        "votes True", "began with the nodes [1]", "votes True", "the log of node 1",
+        "votes True", "votes True", "votes True", "the log of node 1",
         "of the cluster demo", "votes False", "is damaged",
     )  # fmt: skip
 
@@ -337,7 +337,7 @@ def test_every_type_of_call_ends_with_its_node(tmp_path, interpreter):
     program = """
     from raft.wire.udp import with_port
 
-    node = Node.from_addresses(1, {1: ADDRESSES[1], 2: ADDRESSES[1][:-1] + "2"}, KEY)
+    node = Node.from_addresses(1, {1: ADDRESSES[1], 2: ADDRESSES[1][:-1] + "2"}, KEY, "log")
     node.timeout_ms = 600_000
 
     async def follow(changes):
@@ -378,7 +378,7 @@ def test_no_datagram_shows_an_apps_text_by_default(tmp_path, interpreter, option
     from raft.wire.udp import Endpoint
 
     ADDRESSES[2] = "{HOST}:7102"
-    nodes = [Node.from_addresses(id, ADDRESSES, KEY{options}) for id in (1, 2)]
+    nodes = [Node.from_addresses(id, ADDRESSES, KEY, str(id){options}) for id in (1, 2)]
     sent, send = [], Endpoint.send
 
     def record(self, data, *more):
@@ -438,7 +438,7 @@ def test_an_update_that_always_conflicts_ends_and_a_logger_gets_all_output(tmp_p
 @pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
 def test_sigterm_gives_the_locks_back(tmp_path, interpreter):
     program = """
-    node = Node.from_addresses(1, ADDRESSES, KEY)
+    node = Node.from_addresses(1, ADDRESSES, KEY, "log")
 
     @node.exclusive("job", ttl_s=3600)
     async def job(number):
@@ -484,7 +484,7 @@ def test_a_lost_majority_is_salvaged_and_recovered_as_advised(tmp_path):
 def test_sigterm_ends_a_forked_worker_however_soon(tmp_path):
     program = """
     import multiprocessing, time
-    node = Node.from_addresses(1, ADDRESSES, KEY)
+    node = Node.from_addresses(1, ADDRESSES, KEY, "log")
 
     @node.task
     async def job():

@@ -7,7 +7,7 @@ client. Never edit an image or make it again. Its folders:
   and a credential. In 0.3.0, mending.flash is that log with a journal: the power failed in the
   repair of a flipped bit, just after the target was erased.
 - library/, since 0.4.0: a script with `Node.from_addresses`, and its log's folder after `kill -9`.
-- program/, since 0.9.0: the same without `device`, and so with the pointer to its log.
+- program/, only in 0.9.0: the same without `device`, and so with the pointer to its log.
 - boards/: a project with the whole flash of a virtual ESP32 after a power cut: files, log and NVS.
   0.5.0 has three boards. export.json is their export, and kept-time.json the blob `time` after an
   orderly stop.

@@ -63,14 +63,6 @@ with open("raft.key") as file:
     node = Node.from_addresses(1, {1: "127.0.0.1:%d"}, file.read(), "log", cluster="stored")
 node.run()
 """
-PROGRAM_SCRIPT = """\
-from pathlib import Path
-
-from raft import Node
-
-key = Path(__file__).with_name("raft.key").read_text()
-Node.from_addresses(1, {1: "127.0.0.1:%d"}, key, cluster="stored").run()
-"""
 
 OVERRUN, REPAIRED = 25, 27  # pins
 LOADS_APP = """

@@ -48,7 +48,7 @@ FORMATS = {
     "kept time 1": span("0.4.0"),
     "log folder 1": ("0.4.0",),
     "log folder 2": span("0.5.0"),
-    "log pointer 1": span("0.9.0"),
+    "log pointer 1": ("0.9.0",),
     "newest sector 1": ("0.6.0",),
     "newest sector 2": ("0.7.0",),
     "note 1": span("0.8.0"),

@@ -27,7 +27,6 @@ from tests.stored.contents import (
     LOADS_APP,
     OWNER,
     PREFIXES,
-    PROGRAM_SCRIPT,
     TTL_S,
     VALUES,
 )
@@ -119,11 +118,11 @@ def freeze_node(folder, port):
         note_what_is_seen(folder, client, sessions=fill(folder, client))
 
 
-def freeze_library(folder, port, script):
+def freeze_library(folder, port):
     init(folder, port, "--desk", "--nodes", 1)
     (key,) = tomllib.loads((folder / "secrets.toml").read_text())["cluster"]["keys"]
     (folder / "raft.key").write_text(key)
-    (folder / "script.py").write_text(script % port)
+    (folder / "script.py").write_text(LIBRARY_SCRIPT % port)
     with running(folder, sys.executable, "script.py") as client:
         note_what_is_seen(folder, client, sessions=fill(folder, client))
 
@@ -227,8 +226,7 @@ def main(release):
     with TemporaryDirectory() as name:
         folder, port = Path(name), first_port(release)
         freeze_node(folder / "node", port)
-        freeze_library(folder / "library", port, LIBRARY_SCRIPT)
-        freeze_library(folder / "program", port, PROGRAM_SCRIPT)
+        freeze_library(folder / "library", port)
         freeze_loads(folder / "loads")
         freeze_boards(folder / "boards", port)
         pack(folder, release)

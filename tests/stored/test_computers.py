@@ -1,7 +1,6 @@
 """The folders of `raftctl node` and of the library, and the files of raftctl, of each release."""
 
 import json
-import shutil
 import subprocess
 import sys
 import tomllib
@@ -115,21 +114,16 @@ def test_the_folder_of_the_library_opens_whole(release, tmp_path):
 
 
 @opens("log pointer 1")
-def test_a_program_finds_its_log_from_another_folder_unless_its_key_is_new(release, tmp_path):
+def test_a_log_without_a_name_opens_only_where_its_pointer_says(release, tmp_path):
     folder = unpack(release, "program", tmp_path)
-    elsewhere, key = folder / "elsewhere", folder / "raft.key"
-    elsewhere.mkdir()
-    for name in "cluster.toml", "secrets.toml", "seen.json":
-        shutil.copy(folder / name, elsewhere)
-    stored = key.read_text()
+    (elsewhere := folder / "elsewhere").mkdir()
 
-    key.write_text("ab" * 32)
     command = sys.executable, "../script.py"
     done = subprocess.run(command, cwd=elsewhere, capture_output=True, timeout=PATIENCE_S)
-    assert done.returncode and b"was used with another key" in done.stderr
+    assert done.returncode and b"add device=" in done.stderr and not [*elsewhere.iterdir()]
 
-    key.write_text(stored)
-    assert_whole_after_a_restart(release, elsewhere, "../script.py")
+    ((path, _, _),) = json.loads((folder / "raft-log-1.path").read_text())
+    assert_whole_after_a_restart(release, folder / path, "script.py")
 
 
 @opens("note 1")

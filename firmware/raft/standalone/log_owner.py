@@ -28,13 +28,8 @@ class Owner:
                 "%s is the log of node %s of the cluster %s: give each node its own folder"
                 % (folder, stored["id"], stored["cluster"])
             )
-        if founders and stored["founders"] not in (founders, []):
-            # New nodes that take themselves for founders could elect a second leader.
-            raise StoreError(
-                "%s is of a cluster that began with the nodes %s: pass founders=[] on all nodes, "
-                "and add others with `raftctl add`" % (folder, stored["founders"])
-            )
-        self._fields["founders"] = founders or stored["founders"]
+        self._fields["founders"] = stored["founders"] or founders
+        self.has_other_founders = founders not in ([], self._fields["founders"])
         self._identity = stored["ring"]
         self._sectors = stored["sectors"]  # 0 in log folder 1, whose files may be short
 

@@ -9,11 +9,12 @@ import sys
 
 from raft.config import ConfigError, load
 from raft.interpreter import IS_CPYTHON, sleep_ms
+from raft.members import Members
 from raft.node.events import Events
+from raft.node.founding.voting import no_vote
 from raft.refusals import StoreError
 from raft.requests import STOPPED
 from raft.standalone.addresses import config_of
-from raft.standalone.default_folder import default_folder
 from raft.standalone.log_owner import Owner
 from raft.standalone.logged import (
     DEBUG,
@@ -25,10 +26,11 @@ from raft.standalone.logged import (
     warn,
 )
 from raft.standalone.output import LAST_WAIT_MS
+from raft.standalone.preload import preload
 from raft.standalone.signals import SIGINT, defer_signals
 from raft.storage.compaction import sectors_needed
-from raft.storage.files import FileDevice
-from raft.storage.folder import HAS_PAGE_CACHE, FolderLock, make_folder, refuse_boards_fat
+from raft.storage.files import LOCAL_FLASH, FileDevice
+from raft.storage.folder import HAS_PAGE_CACHE, FolderLock, exists, make_folder, refuse_boards_fat
 from raft.storage.last_write import CHECK_MS, write_again
 from raft.storage.note_file import NoteFile
 from raft.wakeup import wake_all
@@ -142,6 +144,8 @@ class _Log:
 
     def _open_log(self, node: "Any") -> None:
         _check(node)
+        if HAS_PAGE_CACHE:
+            preload("raft")
         if path := _folder(node):
             make_folder(path)
             refuse_boards_fat(path)
@@ -263,10 +267,7 @@ def _check(node) -> None:
 
 def _folder(node) -> str:
     """The log's absolute path; empty if the node has a block device. Raises ConfigError."""
-    path = node.log_device
-    if path is None:
-        config_folder = _config_folders[node.id] if _shared.get(node.id) is node else ""
-        path = default_folder(node.id, node.cluster, node._given[0]["keys"], config_folder)
+    path = _default_folder(node) if node.log_device is None else node.log_device
     if hasattr(path, "readblocks"):
         return ""
     if not (path and isinstance(path, str) or hasattr(path, "__fspath__")):
@@ -277,6 +278,27 @@ def _folder(node) -> str:
     elif path[:1] != "/":
         path = os.getcwd().rstrip("/") + "/" + path
     return path
+
+
+def _default_folder(node: "Any") -> str:
+    """A computer makes a log only where it is told to. Raises ConfigError.
+
+    Its node would otherwise forget its log when it is started in another directory, and a majority
+    of such nodes would found an empty cluster.
+    """
+    if exists(LOCAL_FLASH):
+        raise ConfigError("this folder has a log of raftctl's: run it with `raftctl node`")
+    name = "/raft-log-%d" % node.id
+    here = os.getcwd().rstrip("/") + name
+    if exists(here) or not HAS_PAGE_CACHE:
+        return here
+    if _shared.get(node.id) is node:
+        return _config_folders[node.id].rstrip("/") + name
+    raise ConfigError(
+        "node %d has no log in this directory, and its program names none. For a new log, add "
+        "device=%r where the node is made. If it has run before, name that log: see upgrades.md"
+        % (node.id, here)
+    )
 
 
 def _sectors(node) -> int:
@@ -292,6 +314,8 @@ def _founders(peers: dict) -> list:
 
 def _open_files(node, files: FileDevice, notes: NoteFile) -> None:
     owner = Owner(files.path, node.id, node.cluster, _founders(node._given[2]))
+    if owner.has_other_founders:  # Only the log, or else a leader, says who the members are.
+        node._founders = Members(b"")
     if files.is_new:
         node.events("log_created", path=files.path)
     lost = owner.check_files(files)
@@ -309,8 +333,14 @@ async def _print_hints(node, founders: list) -> None:
         if not node.addresses.get(peer):
             warn(node, "Node %d hasn't answered yet: check that it runs, and its address." % peer)
     if founders and founders != list(node.core.members.ids) and node.core.members_index:
-        warn(node, "The members have changed: pass founders=[], so that an empty node only joins.")
-    if not node.core.leader:
+        warn(
+            node,
+            "The members are %s, and only `raftctl add` and `remove` change them. Pass "
+            "founders=[], so that an empty node only joins." % list(node.core.members.ids),
+        )
+    if not node.core.log.last and no_vote(node) == "empty":
+        warn(node, "The cluster exists, and node %d waits to join: see `raftctl add`." % node.id)
+    elif not node.core.leader:
         warn(
             node,
             "No leader yet: check that most nodes run, with the same addresses, key and cluster.",

@@ -8,6 +8,7 @@ import click
 
 from host_tools import compat
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option
+from host_tools.raftlib import preload
 
 
 @click.command()
@@ -19,6 +20,7 @@ def bridge(cluster_file: Path) -> None:
     and writes what is changed in Home Assistant. It waits for a broker or cluster that is down.
     Of several bridges, one is active. Ctrl-C stops it.
     """
+    preload("raft")
     asyncio.run(_serve(cluster_file))
 
 

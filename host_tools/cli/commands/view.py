@@ -22,6 +22,7 @@ from host_tools.device import search
 from host_tools.files import write_output, write_whole
 from host_tools.local import launcher, twin
 from host_tools.local.twin import Twin
+from host_tools.raftlib import preload
 
 NODES = 5
 SPARE = 2  # that can be added
@@ -170,6 +171,7 @@ async def show(
     from host_tools.ui.web.controller import Stage
     from host_tools.ui.web.server import Pages
 
+    preload("raft")
     ended = asyncio.Event()
     compat.on_stop_signals(ended.set)
     pages = Pages(port)

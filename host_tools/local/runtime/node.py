@@ -9,6 +9,7 @@ from host_tools.virtual.flash import Flash
 from raft.interpreter import SMALL_HEAP, sleep_ms
 from raft.node.node import Node
 from raft.refusals import StoreError
+from raft.standalone.preload import preload
 from raft.storage.last_write import CHECK_MS, LastWrite, write_again
 from raft.storage.note_file import NoteFile
 from raft.storage.sector import SECTOR_BYTES
@@ -39,6 +40,8 @@ class DeskNode(Node):
 
     def open(self, partition: object, memory: object = None, keeper: object = None) -> None:
         """A computer keeps the log's note in a file, which each write brings up to date."""
+        preload("raft")
+        preload("board")
         printing.count_in(self.events)
         if isinstance(partition, Flash):
             # The store would take an OSError for a worn sector, and go on to the next.

@@ -17,7 +17,8 @@ import asyncio, sys
 from raft import Node
 
 async def main():
-    node, other = [Node.from_addresses(1, {1: "127.0.0.1:711%d" % n}, "ab" * 32) for n in (1, 2)]
+    places = [{1: "127.0.0.1:711%d" % n} for n in (1, 2)]
+    node, other = [Node.from_addresses(1, one, "ab" * 32, "log") for one in places]
     serving = asyncio.create_task(node.serve())
     print("sum", await node.counter("n").add(wait=True))
     print(ascii(await asyncio.gather(other.serve(), return_exceptions=True)))
