@@ -179,8 +179,6 @@ class Comparison:
             return False
         if self._job.is_run:
             return subject.kind is not Kind.GUARDED or wait.number >= SLACK_ROUNDS
-        if self._roles.is_position(subject, usual):
-            return False
         # A job that has booked a pulse in the store decides itself what a takeover does about it.
         writes = (e for one in wait.sizes if one.kind is Kind.KEY for e in usual.events[one])
         return not (pulse and any(0 <= pulse.start.at_s - one.at_s < BOOKING_S for one in writes))

@@ -92,13 +92,6 @@ class Roles:
         is_rare = all(b.start.at_s - a.end_s > EARLY_S for a, b in pairwise(pulses))
         return is_rare and subject.kind is Kind.PIN and self._switched <= {subject, self._led}
 
-    def is_position(self, subject: Subject, trace: Trace) -> bool:
-        """A servo that gets another angle at each move stays still if it gets the last again."""
-        events = trace.events[subject] if subject.kind is Kind.SERVO else []
-        moves = [(a.value, b.value) for a, b in pairwise(events) if a.value]
-        is_stepwise = all(not b for _, b in moves) and all(a != b for a, b in pairwise(moves))
-        return len(moves) > 1 and is_stepwise
-
 
 def _is_of_bus(events: list[Event], trace: Trace) -> bool:
     """A data line may end at any level. The call that sets it also has a clock or a transfer."""

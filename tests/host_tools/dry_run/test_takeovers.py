@@ -221,10 +221,6 @@ SOUND = [
         FEEDER, lasting("task = asyncio.create_task(feed())\ntry: ^(1e5)\nfinally: task.cancel()")
     ),
     run("try: plain.on(); ~(60)\nfinally: plain.off(); await book.set('on', 0)"),
-    lasting(
-        "old = 0\nwhile True:\n if old != (new := 40 + (node.utc() or 0) // 28800 % 3 * 30):\n"
-        "  old = new; servo.duty(new); time.sleep(1); servo.duty(0)\n ^(600)"
-    ),
     latched(resumed),
     loop("bus.readfrom_mem(64, 1, 2); ^(5); bus.readfrom_mem(64, 2, 2); ^(9)"),
     run(
