@@ -97,16 +97,15 @@ def save(
     has_run: bool = True,
     outputs: Iterable[Sequence[object]] = (),
     app: str = "",
-    wifi: Mapping[str, str] | None = None,
 ) -> None:
     """Keep them for that deployment of the node, and no older ones: whole, or not at all.
 
     folder: where cluster.toml is. has_run: whether its program was seen to run, or there is none.
     outputs: (pin, lock, safe level) of each, for the next deployment to compare.
-    app: a hash of the app and its settings. wifi: hashes of the network's name and password.
+    app: a hash of the app and its settings.
     """
     content = {"deployed": deployed, "outputs": sorted(outputs, key=str), **symbols.to_json()}
-    _write(folder, node, content | {"has_run": has_run, "app": app, "wifi": wifi})
+    _write(folder, node, content | {"has_run": has_run, "app": app})
 
 
 def note_run(folder: Path, node: int) -> None:
@@ -149,11 +148,6 @@ def outputs(folder: Path, node: int, deployed: str = "") -> list[list[Any]] | No
 def app_hash(folder: Path, node: int) -> str:
     """As given to `save` for the last deployment; empty if it wasn't kept."""
     return str(_read(folder, node).get("app", ""))
-
-
-def wifi_hashes(folder: Path, node: int) -> dict[str, str]:
-    """As given to `save` for the last deployment; empty if they weren't kept."""
-    return dict(_read(folder, node).get("wifi") or {})
 
 
 def exist(folder: Path, node: int) -> bool:

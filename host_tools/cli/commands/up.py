@@ -131,8 +131,8 @@ def up(
 @click.option(
     "--old-key-is-secret",
     is_flag=True,
-    help="Send a new cluster key or Wi-Fi password over the network, encrypted with the key that "
-    "the boards have now. Never pass it after a theft.",
+    help="Send a new cluster key over the network, encrypted with the one that the boards have "
+    "now. Never pass it after a theft.",
 )
 @click.option(
     "--check",

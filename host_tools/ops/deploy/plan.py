@@ -85,23 +85,8 @@ def record(
     guarded = outputs(described, described.everyone[config["id"]])
     app = _app_hash(config, described)
     known = built(config, described).symbols
-    wifi = _wifi_hashes(config)
-    symbols.save(described.folder, config["id"], deployed, known, has_run, guarded, app, wifi)
+    symbols.save(described.folder, config["id"], deployed, known, has_run, guarded, app)
     board_plan.save_inputs(described.folder, config["id"], built(config, described))
-
-
-def changes_wifi(described: Cluster, config: Mapping[str, Any]) -> bool:
-    """Whether the last deployment from this folder had the same key, and another Wi-Fi."""
-    return any(
-        symbols.wifi_hashes(described.folder, config["id"]).get(key, wifi) != wifi
-        for key, wifi in _wifi_hashes(config).items()
-    )
-
-
-def _wifi_hashes(config: Mapping[str, Any]) -> dict[str, str]:
-    """By the hash of each key, that of the key and the Wi-Fi together."""
-    wifi = json.dumps(config.get("wifi"), sort_keys=True)
-    return {sha256(key.encode()): sha256((key + wifi).encode()) for key in config["keys"]}
 
 
 def _app_hash(config: Mapping[str, Any], described: Cluster) -> str:

@@ -29,7 +29,7 @@ class Options:
     at_once: bool = False  # Restart all running nodes at the same time.
     change_outputs: bool = False  # Accept an unsafe change of outputs.
     cut_runs: bool = False  # Restart a board during a long run that can't be resumed.
-    is_old_key_secret: bool = False  # A new key or Wi-Fi password may travel under the old key.
+    is_old_key_secret: bool = False  # A new key may travel under the old one.
 
 
 @dataclass(frozen=True)

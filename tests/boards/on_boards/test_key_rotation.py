@@ -1,4 +1,4 @@
-"""A new key or Wi-Fi password, and somebody with the old key who records every datagram."""
+"""A new key, and somebody with the old key who records every datagram."""
 
 import struct
 from dataclasses import replace
@@ -6,7 +6,6 @@ from dataclasses import replace
 import pytest
 
 from host_tools.config import keys, secrets_file
-from host_tools.config.secrets_file import Wifi
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.ops.deploy.route import Options
 from host_tools.ops.membership import key_rotation
@@ -115,18 +114,6 @@ def test_a_lost_file_is_not_repeated_under_the_old_key(site, monkeypatch):
     key_rotation.finish(site.described)
     assert deploy(site, NODE, secrets_of(site)) == ""
     assert not thief.knows(secrets.keys[0])
-
-
-def test_a_new_wifi_password_is_not_sent_under_the_same_key(site):
-    thief = Thief(site)
-    assert deploy(site, CLIENT, deployed.SECRETS) == ""
-    secrets = replace(deployed.SECRETS, wifi=Wifi("home", "nobody else has seen this one"))
-
-    assert "Wi-Fi password" in deploy(site, CLIENT, secrets)
-    assert not thief.knows(secrets.wifi.password)
-
-    assert deploy(site, CLIENT, secrets, is_old_key_secret=True) == ""
-    assert thief.knows(secrets.wifi.password)
 
 
 def test_after_a_theft_the_boards_get_the_new_key_alone_and_keep_their_values(tmp_path):

@@ -75,12 +75,10 @@ class NetworkRoute(Route):
         self._old_boards.check_reached(job)
         newest, *older = (keys.number(key, job.cluster.name) for key in self._secrets.keys)
         lacks_key = older and not (job.status and newest in job.status.key_numbers)
-        has_news = lacks_key or plan.changes_wifi(job.cluster, job.config)
-        if has_news and not self._options.is_old_key_secret:
+        if lacks_key and not self._options.is_old_key_secret:
             raise NotTried(
-                f"it was left as it is: the new {'key' if lacks_key else 'Wi-Fi password'} would "
-                "be readable with the key that it has now; plug it in, or pass "
-                "--old-key-is-secret if nobody else can have that key"
+                "it was left as it is: the new key would be readable with the one that it has now; "
+                "plug it in, or pass --old-key-is-secret if nobody else can have that one"
             )
         network.check(_reached(job), job.config, job.cluster, self._options.force)
 
