@@ -7,7 +7,7 @@
     home/leader      the number of the node that is the gateway, every 5 s
 
 In KEY, `%`, `+` and `#` are written as in a URL.
-If the broker needs a login, put it into [mqtt] of secrets.toml: `raftctl` passes it on.
+If the broker needs a login, put `username` and `password` into [mqtt_gateway] of secrets.toml.
 After an outage or a failover, all keys are published again.
 
 umqtt.simple, which an ESP32's MicroPython has built in, blocks in each call: for many seconds if

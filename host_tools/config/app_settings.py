@@ -13,8 +13,8 @@ LOGIN = "_mqtt_login"  # as in firmware/apps/mqtt_gateway.py
 
 def login(main: Path, secrets: Secrets) -> dict[str, list[str]]:
     """The setting with the broker's login, for an app whose main file names that setting."""
-    if secrets.mqtt and LOGIN.encode() in main.read_bytes():
-        return {LOGIN: [secrets.mqtt.username, secrets.mqtt.password]}
+    if secrets.gateway and LOGIN.encode() in main.read_bytes():
+        return {LOGIN: [secrets.gateway.username, secrets.gateway.password]}
     return {}
 
 

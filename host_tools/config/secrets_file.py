@@ -18,7 +18,8 @@ from host_tools.files import write_whole
 from host_tools.raftlib import access
 
 FILE = "secrets.toml"
-CLUSTER, WIFI, CREDENTIAL, MQTT, PAGE = SECTIONS = "cluster", "wifi", "credential", "mqtt", "page"
+SECTIONS = "cluster", "wifi", "credential", "mqtt", "page", "mqtt_gateway"
+CLUSTER, WIFI, CREDENTIAL, MQTT, PAGE, GATEWAY = SECTIONS
 OTHERS = stat.S_IRWXG | stat.S_IRWXO
 MAX_SSID = 32  # bytes, as IEEE 802.11 has it
 PASSWORD = range(8, 64)  # characters of a WPA2 password; none at all is an open network
@@ -79,6 +80,7 @@ class Secrets:
     credential: Issued | None = None
     mqtt: Login | None = None
     page: str = field(default="", repr=False)
+    gateway: Login | None = None  # of the app mqtt_gateway, which may have another broker
 
 
 def path_beside(cluster_file: Path) -> Path:
@@ -100,6 +102,7 @@ def load(file: Path, *needed: str) -> Secrets:
         _credential(found[CREDENTIAL]) if CREDENTIAL in found else None,
         _login(found[MQTT]) if MQTT in found else None,
         _page_password(found) if PAGE in found else "",
+        _login(found[GATEWAY]) if GATEWAY in found else None,
     )
 
 

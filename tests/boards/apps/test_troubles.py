@@ -218,12 +218,13 @@ def test_the_gateway_logs_in_by_secrets_toml(build, broker, tmp_path, monkeypatc
     with (tmp_path / "mosquitto.conf").open("a") as file:
         file.write(f"listener {port} 127.0.0.1\npassword_file {passwords}\n")
     broker.switch_on()
-    secrets = replace(deployed.SECRETS, mqtt=Login("raft", "hunter22"))
+    secrets = replace(deployed.SECRETS, gateway=Login("raft", "hunter22"), mqtt=Login("b", "b" * 8))
     monkeypatch.setattr(deployed, "SECRETS", secrets)
 
     house = build("", "mqtt_gateway", broker=HOST, port=port, topic="home", password="wrong")
 
     house.until(lambda: "home/leader" in dict(broker.messages), 20)
+    assert "b" * 8 not in str(deployed.config(house.described, 1))
     other = replace(house.described, app={"name": "shared_settings", "pin": 4})
     assert "hunter22" not in str(deployed.config(other, 1))
 
