@@ -10,17 +10,14 @@ from host_tools.client import Client, NotCommitted, settings
 from host_tools.client.transport.pending import NO_EFFECT
 from host_tools.raftlib import shared
 
-NUMBER = "write a number like 5 or 0.5"
-# Words that a dict reads as text: the pattern, what to write instead, and whether that is plainly
-# meant. The others are mistakes only in place of a number or a truth value.
-LOOKALIKES = (
-    (r"false|off|no", "write false, since any text counts as true", True),
-    (r"true|on|yes", "write true", False),
-    (r"(?!(\d+\.){3})[+-]?(\d+([.,_ ]\d{3})*[.,]?\d*|[.,]\d+)(e[+-]?\d+)?", NUMBER, True),
-    (r"[+-]?\d[\d.,]* ?\D+", NUMBER, False),
-)
-# How similar a name must be to a setting's, from 0 to 1: under settings/, and without any folder
-ALIKE_IN_FOLDER, ALIKE_ALONE = 0.75, 0.85
+# Words that a dict reads as text, although they plainly mean something else
+LOOKALIKES = {
+    r"true|on|yes|false|off|no": "write true or false, since any text counts as true",
+    r"(?!(\d+\.){3})[+-]?(\d+([.,_ ]\d{3})*[.,]?\d*|[.,]\d+)(e[+-]?\d+)?":
+        "write a number like 5 or 0.5",
+    r"none|[\[{].*[\]}]": 'write JSON, such as null or {"on": false}',
+}  # fmt: skip
+ALIKE_FOLDER, ALIKE_NAME = 0.75, 0.85  # the share of letters that they have in common
 
 
 def check(client: Client, key: str, value: bytes) -> None:
@@ -41,26 +38,24 @@ def check(client: Client, key: str, value: bytes) -> None:
 def _near_miss(client: Client, key: str, declared: list[settings.Declaration]) -> str:
     folder, _, name = re.sub(r"[.:\\]", "/", key).strip("/").rpartition("/")
     name = re.sub(r"(?i)^settings?[ _-]", "", name)
-    is_inside = _likeness(folder, "settings") >= ALIKE_IN_FOLDER
-    needed = ALIKE_IN_FOLDER if is_inside else 1 if folder else ALIKE_ALONE
     near = [
         one
         for one in declared
-        if _likeness(name, one.name) >= needed
-        or (is_inside and _without_unit(name) == _without_unit(one.name))
+        if _likeness(name, one.name) >= ALIKE_NAME or _without_unit(name) == _without_unit(one.name)
     ]
-    # A folder that is in use is some dict's, which may have the same names.
-    if not near or folder and not is_inside and client.keys(f"{folder}/"):
-        return ""
+    if settings.is_setting(key):
+        near = declared
+    elif near and folder and _likeness(folder, "settings") < ALIKE_FOLDER:
+        return ""  # That may be some dict's, which has the same names.
     near = client.perform(settings.confirmed, near)
     best = max(near, key=lambda one: _likeness(name, one.name), default=None)
     return f"no board declares {key}: did you mean {best.key.decode()}?" if best else ""
 
 
 def _likeness(one: str, other: str) -> float:
-    """Case and punctuation don't count."""
+    """Case, punctuation and the order of letters don't count."""
     first, second = (re.sub(r"[\W_]", "", name.lower()) for name in (one, other))
-    return SequenceMatcher(None, first, second).ratio()
+    return SequenceMatcher(None, first, second).quick_ratio()
 
 
 def _without_unit(name: str) -> str:
@@ -68,13 +63,13 @@ def _without_unit(name: str) -> str:
 
 
 def _misread(key: str, value: bytes, old: bytes | None) -> str:
-    if "/" not in key or not isinstance(shared.decoded(value), str):
+    """A key that holds a text takes any. A quoted one is meant as text everywhere."""
+    before = None if old is None else shared.decoded(old)
+    if "/" not in key or isinstance(before, str) or value.startswith(b'"'):
         return ""
-    if old and old.startswith(b'"'):  # A dict has stored a text here, so its app expects one.
+    if not isinstance(word := shared.decoded(value), str):
         return ""
-    word = value.decode().strip()
-    was_number = old is not None and isinstance(shared.decoded(old), int | float)
-    for pattern, remedy, is_plain in LOOKALIKES:
-        if (is_plain or was_number) and re.fullmatch(pattern, word.lower()):
-            return f"an app's dict would read {key} as the text {word!r}: {remedy}."
-    return ""
+    known = [how for like, how in LOOKALIKES.items() if re.fullmatch(like, word.strip().lower())]
+    if not known and old and before is not None:
+        known = [f"it holds {old.decode()[:40]} now"]
+    return f"an app's dict would read {key} as the text {word!r}: {known[0]}." if known else ""

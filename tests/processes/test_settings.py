@@ -77,14 +77,15 @@ def test_a_new_key_that_resembles_a_setting_is_refused(rig):
     for key in (
         "seconds", "Seconds", "second", "setting/seconds", "Settings/seconds", "/settings/seconds",
         "settings.seconds", "settings_seconds", "settings/secnods", "settings/seconds_s",
-        "config/seconds",
+        "secnods", "seconds_s", "settings/in_seconds",
     ):  # fmt: skip
         for words in ("put", key, "5"), ("cas", key, "5", "--absent"):
             assert "mean settings/seconds? " in raftctl(file, *words, status=2).stderr
         assert rig.client.get(key) is None
 
+    raftctl(file, "put", "settings/color", "5", status=2)
     raftctl(file, "put", "seconds", "5", "--force")
-    for key in "seconds", "node", "settings/color", "garden/second", "garden/seconds":
+    for key in "seconds", "node", "garden/second", "garden/seconds":
         assert not raftctl(file, "put", key, "6").output
     raftctl(file, "put", "settings/seconds", "601", "--force", status=2)
 

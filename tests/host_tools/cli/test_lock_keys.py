@@ -47,7 +47,7 @@ def test_any_other_key_goes_without_a_word(run, key):
 def test_a_text_that_an_app_would_misread_replaces_no_truth_value(run):
     run("put lamps/porch true")
 
-    assert "write false" in run("put lamps/porch off").stderr
+    assert "write true or false" in run("put lamps/porch off").stderr
     assert run("get lamps/porch").stdout == "true\n"
     assert run('put lamps/porch "off"').exit_code == 0
 
@@ -55,9 +55,10 @@ def test_a_text_that_an_app_would_misread_replaces_no_truth_value(run):
 @pytest.mark.parametrize(
     "old, new, is_refused",
     [
-        (None, "off", True), (None, "1,5", True), ("on", "off", True), ("true", "on", True),
-        ("20", "30s", True), (None, "yes", False), (None, "30s", False), ('"on"', "off", False),
-        (None, "192.168.100.200", False), ("20", "unknown", False),
+        (None, "off", True), (None, "on", True), (None, "1,5", True), (None, "None", True),
+        ("true", "flase", True), ("20", "30s", True), ("20", "1:30", True), (None, "[a]", True),
+        (None, "30s", False), ('"on"', "off", False), ("eco", "off", False),
+        (None, "192.168.100.200", False), ("20", '"unknown"', False),
     ],
 )  # fmt: skip
 def test_a_value_that_plainly_means_something_else_needs_force(run, old, new, is_refused):
