@@ -1,4 +1,4 @@
-"""One of three nodes, without raftctl: `python three_nodes.py ID` (manual/library.md)."""
+"""One of three nodes, without raftctl: `python three_nodes.py ID LOG` (manual/library.md)."""
 
 import asyncio
 import sys
@@ -6,10 +6,9 @@ import sys
 from raft import Node
 
 ADDRESSES = {1: "127.0.0.1:7101", 2: "127.0.0.1:7102", 3: "127.0.0.1:7103"}
-ID = int(sys.argv[1])
 
 with open("raft.key") as file:
-    node = Node.from_addresses(ID, ADDRESSES, file.read(), device="raft-log-%d" % ID)
+    node = Node.from_addresses(int(sys.argv[1]), ADDRESSES, file.read(), device=sys.argv[2])
 visits = node.counter("visits")
 
 

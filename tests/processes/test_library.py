@@ -77,7 +77,7 @@ class Nodes:
 
     def start(self, *ids):
         for id in ids:
-            command = [*self._command, "three_nodes.py", str(id)]
+            command = [*self._command, "three_nodes.py", str(id), f"raft-log-{id}"]
             self.running[id] = Process(command, self._folder, self.lines)
 
     def kill(self, *ids):

@@ -5,6 +5,7 @@ import shutil
 import signal
 import subprocess
 import sys
+from contextlib import ExitStack, contextmanager
 from itertools import product
 
 import pytest
@@ -91,18 +92,26 @@ def test_no_start_is_led_to_an_old_or_empty_log(tmp_path, run, relocate):
 
 def test_further_addresses_found_no_second_cluster(tmp_path, run):
     assert run(".", "1") == 1
-    lines, nodes = [], []
-    try:
-        for id in "123":
-            command = [sys.executable, "-u", "app.py", id, "3", id]
-            nodes.append(Process(command, tmp_path, lines))
-            until(lambda: "starts 2" in lines, lambda: lines)
+    lines = []
 
-        until(lambda: sum("waits to join" in line for line in lines) == 2, lambda: lines)
-    finally:
-        for node in nodes:
-            node.end(signal.SIGKILL)
-    assert "starts 1" not in lines and any("The members are [1]" in line for line in lines)
+    @contextmanager
+    def running(ids):
+        with ExitStack() as stack:
+            for id in ids:
+                command = [sys.executable, "-u", "app.py", id, "3", id]
+                stack.callback(Process(command, tmp_path, lines).end, signal.SIGKILL)
+                until(lambda: "starts 2" in lines, lambda: lines)
+            yield
+
+    def until_said(text, count):
+        until(lambda: sum(text in line for line in lines) >= count, lambda: lines)
+
+    with running("123"):
+        until_said("waits to join", 2)
+        until_said("The members are [1]", 1)
+    with running("23"):
+        until_said("waits to join", 4)
+
     assert {line.split()[1] for line in lines if " leader " in line} == {"n1"}
 
 

@@ -116,6 +116,7 @@ def host(node, serve):
         return _until_stopped(node)
     if type(node.events) is Events and node.events.write is print:
         node.events = printed_events(node.id, DEBUG)
+    node.about["library"] = True
     log = _Log(node)
     node.open_on_read(log.open_once)
     return _serve(node, serve, log)
@@ -185,7 +186,6 @@ async def _serve(node, serve, log: _Log) -> None:
     runner.node = node
     try:
         log.open_once()
-        node.about["library"] = True
         node.begin(runner)
         runner.start("hints", _print_hints, node, log.founders)
         runner.start("log", log.watch)

@@ -54,7 +54,8 @@ def try_library(raftctl, folder):
     guide, python = run(raftctl, "manual", "library", cwd=folder), raftctl.with_name("python")
     script = block(guide, "import asyncio")
     (folder / "three_nodes.py").write_text(script.replace("127.0.0.1", LIBRARY_HOST), "utf-8")
-    make_key, *starts = map(shlex.split, re.findall(r"(?m)^    \$ python (.+)$", guide)[:4])
+    commands = re.findall(r"(?m)^    \$ python (.+)$", guide.replace("$PWD/", ""))
+    make_key, *starts = map(shlex.split, commands[:4])
     run(python, *make_key, cwd=folder)
     lines = []
 

@@ -36,7 +36,7 @@ def test_two_of_the_guides_three_nodes_count_visits(folder: Path) -> None:
     (folder / "raft.key").write_text(SECRET, "utf-8")
     with ExitStack() as stack:
         nodes = [
-            stack.enter_context(Program(PYTHON_EXE, "-u", "three_nodes.py", id, folder=folder))
+            stack.enter_context(Program(PYTHON_EXE, "-u", "three_nodes.py", id, id, folder=folder))
             for id in "12"
         ]
         for node in nodes:

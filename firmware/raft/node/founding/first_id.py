@@ -15,7 +15,9 @@ def prepare(node: "FoundingNode", cluster_exists: bool) -> None:
     core, store = node.core, node.store
     is_founder = node.id in core.members.voters
     was_founder = claim_in(store.founding).stage != LATE
-    if not (store.founding and core.term or is_founder and was_founder):
+    # The library makes a founder of each address, so there a node remembers that it met a leader.
+    is_kept = store.founding and (core.term or "library" in node.about and not was_founder)
+    if not (is_kept or is_founder and was_founder):
         claim = claim_in(b"")
         claim.id = node.draw(MIN_ID, MAX_ID)
         claim.absent = [id for id in core.members.ids if id != node.id]
