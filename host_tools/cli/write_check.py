@@ -12,7 +12,7 @@ from host_tools.raftlib import shared
 
 # Words that a dict reads as text, although they plainly mean something else
 LOOKALIKES = {
-    r"true|on|yes|false|off|no": "write true or false, since any text counts as true",
+    r"true|on|false|off|no": "write true or false, since any text counts as true",
     r"(?!(\d+\.){3})[+-]?(\d+([.,_ ]\d{3})*[.,]?\d*|[.,]\d+)(e[+-]?\d+)?":
         "write a number like 5 or 0.5",
     r"none|[\[{].*[\]}]": 'write JSON, such as null or {"on": false}',

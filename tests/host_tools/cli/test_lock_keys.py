@@ -57,7 +57,7 @@ def test_a_text_that_an_app_would_misread_replaces_no_truth_value(run):
     [
         (None, "off", True), (None, "on", True), (None, "1,5", True), (None, "None", True),
         ("true", "flase", True), ("20", "30s", True), ("20", "1:30", True), (None, "[a]", True),
-        (None, "30s", False), ('"on"', "off", False), ("eco", "off", False),
+        (None, "30s", False), (None, "yes", False), ('"on"', "off", False), ("eco", "off", False),
         (None, "192.168.100.200", False), ("20", '"unknown"', False),
     ],
 )  # fmt: skip

@@ -17,6 +17,7 @@ PLACES = dict.fromkeys(CLUSTER_KEYS, "[cluster]") | {
     "sleeps": "a [[client]]",
     "cpu_mhz": "the board.toml of its kind",
     "ssid": "[wifi] in secrets.toml",
+    "user": "[mqtt_gateway] in secrets.toml, as username",
     "password": "[wifi] or [mqtt_gateway] in secrets.toml",
 }
 SAFEGUARDS = {"active_low", "interlock", "max_on_s", "min_off_s"}  # arguments of node.output()
