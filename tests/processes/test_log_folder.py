@@ -115,6 +115,18 @@ def test_further_addresses_found_no_second_cluster(tmp_path, run):
     assert {line.split()[1] for line in lines if " leader " in line} == {"n1"}
 
 
+def test_an_empty_log_of_other_founders_is_refused_with_its_remedy(tmp_path, run):
+    assert "device=" in run(".")
+    lines = []
+    node = Process([sys.executable, "-u", "app.py", "1", "3", "log"], tmp_path, lines)
+    try:
+        until(lambda: any(" precandidate " in line for line in lines), lambda: lines)
+    finally:
+        node.end(signal.SIGKILL)
+
+    assert "began with the nodes [1, 2, 3]: delete it" in run(".", "log")
+
+
 def test_a_node_outlasts_a_shortage_of_descriptors(run):
     hoard = """
     import asyncio, os, resource

@@ -53,6 +53,14 @@ class Owner:
             self.save(self._identity)
         return lost
 
+    def require_entries(self, files: FileDevice) -> None:
+        """Raises StoreError. Without any, the node may have voted among its earlier founders."""
+        if not Store(files, self._fields["id"]).last:
+            raise StoreError(
+                "%s is empty, and began with the nodes %s: delete it to begin anew, or pass "
+                "founders=[] to join their cluster" % (self._folder, self._fields["founders"])
+            )
+
     def load(self) -> int:
         return self._identity
 

@@ -314,13 +314,14 @@ def _founders(peers: dict) -> list:
 
 def _open_files(node, files: FileDevice, notes: NoteFile) -> None:
     owner = Owner(files.path, node.id, node.cluster, _founders(node._given[2]))
-    if owner.has_other_founders:  # Only the log, or else a leader, says who the members are.
-        node._founders = Members(b"")
     if files.is_new:
         node.events("log_created", path=files.path)
     lost = owner.check_files(files)
     if HAS_PAGE_CACHE:
         write_again(files)
+    if owner.has_other_founders:  # Only the log says who the members are then.
+        owner.require_entries(files)
+        node._founders = Members(b"")
     node.open(files, owner, notes)
     node.store.on_write = notes.update
     if lost or node.store.damage is not None:
