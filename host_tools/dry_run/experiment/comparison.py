@@ -37,8 +37,8 @@ class Comparison:
 
     def examine(self, name: str, others: Iterable[str]) -> bool:
         """Return whether the job could be played. It may need what one of the others stores."""
-        for start in self._starts(others):
-            self._stage.start = start
+        for start, ending in self._starts(others):
+            self._stage.start, self._ending = start, ending
             self._plays: dict[Inputs, Play] = {}
             if not (job := self._play_undisturbed(name)):
                 return False
@@ -61,6 +61,8 @@ class Comparison:
             for wait in waits:
                 self._cut_off(inputs, wait, [one for one in subjects if one in wait.sizes])
                 self._leave_tasks(inputs, wait)
+            if self._ending and play is next(iter(plays)):
+                self._leave_store(inputs, subjects, self._ending)
             if "create_task" in self._stage.code.mentioned and not job.is_run:
                 self._leave_own_tasks(inputs, subjects)
             if job.is_run and not job.is_resumed and (latch := self._roles.latch(play)):
@@ -71,14 +73,21 @@ class Comparison:
         self._report.untried(self._marked)
         return True
 
-    def _starts(self, others: Iterable[str]) -> Iterator[Moment]:
-        """An empty store, and then those that these jobs have at their first and last waits."""
-        yield (blank := self._stage.blank)
+    def _starts(self, others: Iterable[str]) -> Iterator[tuple[Moment, Moment | None]]:
+        """An empty store, and then those that these jobs have at their first and last waits.
+
+        One that a cut run would leave for good comes with the store at that run's usual end.
+        """
+        yield (blank := self._stage.blank), None
         for name in others:
             self._stage.start = blank
-            waits = [*self._stage.play(name, INPUTS[0])[1].waits.values()]
-            for wait in waits[:1] + waits[1:][-1:]:
-                yield blank._replace(logs=wait.moment.logs)
+            job, play = self._stage.play(name, INPUTS[0])
+            stores = [blank._replace(logs=wait.moment.logs) for wait in play.waits.values()]
+            is_left = job and job.is_run and not (job.is_resumed or play.trace.has_expiring_key)
+            if stores[1:]:
+                yield stores[0], stores[-1] if is_left and play.trace.is_finished else None
+            if stores:
+                yield stores[-1], None
 
     def _play_undisturbed(self, name: str) -> Job | None:
         """Keep the plays that differ."""
@@ -134,6 +143,18 @@ class Comparison:
                     self._left_on.add(subject)
                     is_load = self._roles.is_load(subject, late, False)
                     self._report.outlived(subject, late[0].start, is_load)
+
+    def _leave_store(self, inputs: Inputs, subjects: list[Subject], ending: Moment) -> None:
+        """A run may switch a load by a key, which this job follows."""
+        stage, name, start = self._stage, self._job.name, self._stage.start
+        left = stage.play(name, inputs, rounds=LONG_ROUNDS, until_s=start.utc + EARLY_S)[1].trace
+        stage.start = ending
+        usual, stage.start = stage.play(name, inputs)[1].trace, start
+        for subject in {*subjects} - {*usual.subjects(), *self._left_on}:
+            if (pulses := left.pulses(subject)) and not pulses[0].is_whole:
+                self._left_on.add(subject)
+                is_load = self._roles.is_load(subject, pulses, True)
+                self._report.left_in_store(subject, pulses[0].start, is_load)
 
     def _can_stay_on(self, subject: Subject) -> bool:
         if subject.kind is Kind.GUARDED or subject.is_action or subject in self._left_on:

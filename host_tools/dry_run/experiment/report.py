@@ -80,6 +80,13 @@ class Report:
         )
         self._add(subject, event, text, is_certain)
 
+    def left_in_store(self, subject: Subject, event: Event, is_certain: bool) -> None:
+        text = (
+            f"this line keeps {subject.name} on by a key that stays set if a scheduled run is cut: "
+            "set that key with ttl_s, or let the run switch a node.output()"
+        )
+        self._add(subject, event, text, is_certain)
+
     def outlived(self, subject: Subject, event: Event, is_certain: bool) -> None:
         text = (
             f"this line goes on with {subject.name} after the job is interrupted, beside the next "

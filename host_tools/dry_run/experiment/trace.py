@@ -71,6 +71,7 @@ class Trace:
     lingering: dict[Subject, Event] = field(default_factory=dict)
     end_s: float = 0
     is_finished: bool = False
+    has_expiring_key: bool = False
 
     def subjects(self) -> list[Subject]:
         return [one for one, events in self.events.items() if any(e.stack for e in events)]

@@ -136,6 +136,7 @@ class Witness:
                 self._read_keys.add(key)
 
         def note_write(key: bytes, value: bytes = b"", ttl_s: object = None) -> None:
+            self.trace.has_expiring_key |= bool(ttl_s)
             is_time = value.isdigit() and abs(int(value) - self.now_s()) < 60
             if key in self._read_keys and not is_time:
                 self._note_action(Subject(Kind.KEY, f"a change of the key {key.decode()!r}"), value)

@@ -69,6 +69,13 @@ ISSUER = "@node.schedule('b', at='07:00')\nasync def issue(run): await book.set(
 FEEDER = "async def feed():\n while True:\n  await asyncio.sleep(7200)\n  await meals.add()  # here"
 
 
+def flagged(option=""):
+    """A schedule sets a key for a while, and a lasting job follows that."""
+    body = f"await book.set('on', 1{option}); await run.sleep(300); await book.set('on', 0)"
+    other = f"@node.schedule('b', at='07:00')\nasync def flag(run): {body}"
+    return beside(other, loop("relay(book.local('on', 0))  # here\n^(10)"))
+
+
 def latched(app):
     body = "relay.on()  # here\n~(0.1); relay.off(); ~(600); closer.on(); ~(0.1); closer.off()"
     return app(body).replace("litres = 0", "litres, closer = 0, node.output(25, 'a')")
@@ -87,6 +94,7 @@ REFUSED = {
     run("try:\n plain.on()  # here\n ~(60)\nfinally: await book.set('on', 0); plain.off()"): STAYS,
     run("plain.on()  # here\n~(0.5); plain.off()"): STAYS,
     loop("plain.on()  # here\ntime.sleep(0.5); plain.off(); ^(86400)"): "for 0.5 s if nothing",
+    flagged(): "a key that stays set",
     latched(run): "a latching valve would stay open",
     run("relay.on()\nplain.on()  # here\n~(9); plain.off()"): STAYS,
     run(
@@ -221,6 +229,7 @@ SOUND = [
         FEEDER, lasting("task = asyncio.create_task(feed())\ntry: ^(1e5)\nfinally: task.cancel()")
     ),
     run("try: plain.on(); ~(60)\nfinally: plain.off(); await book.set('on', 0)"),
+    flagged(", ttl_s=310"),
     latched(resumed),
     loop("bus.readfrom_mem(64, 1, 2); ^(5); bus.readfrom_mem(64, 2, 2); ^(9)"),
     run(
