@@ -243,8 +243,8 @@ def interpreter_command(name: str) -> list[str]:
     reasons = []
     for candidate in micropython.expected() if name == MICROPYTHON else [name]:
         try:
-            # All of the firmware takes most of the default heap.
-            return [*micropython.find(candidate).argv, "-X", "heapsize=4m"]
+            # All of the firmware takes most of the default heap of 32 bits.
+            return [*micropython.find(candidate).argv, "-X", "heapsize=2m"]
         except micropython.Unavailable as e:
             reasons.append(f"{candidate}: {e}")
     raise DeskError(f"no MicroPython ({'; '.join(reasons)}): run `raftctl micropython` first")

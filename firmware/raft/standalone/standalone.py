@@ -9,7 +9,6 @@ import sys
 
 from raft.config import ConfigError, load
 from raft.interpreter import IS_CPYTHON, sleep_ms
-from raft.members import Members
 from raft.node.events import Events
 from raft.node.founding.voting import no_vote
 from raft.refusals import StoreError
@@ -321,7 +320,6 @@ def _open_files(node, files: FileDevice, notes: NoteFile) -> None:
         write_again(files)
     if owner.has_other_founders:  # Only the log says who the members are then.
         owner.require_entries(files)
-        node._founders = Members(b"")
     node.open(files, owner, notes)
     node.store.on_write = notes.update
     if lost or node.store.damage is not None:
