@@ -3,7 +3,7 @@
 import struct
 
 from raft.consensus.rpc import COMMAND, CONFIG
-from raft.members import founders
+from raft.members import ROLES, Members, founders
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -19,10 +19,29 @@ def command(text: str, session: int, number: int) -> bytes:
     return struct.pack("<III", 0, session, number if session else 0) + text.encode()
 
 
+def entry(index: int, term: int) -> "Entry":
+    """A command of a given log. An index and a term make one entry, as in a real log."""
+    return term, COMMAND, b"%d.%d" % (index, term)
+
+
+def entries(first: int, *terms: int) -> "list[Entry]":
+    """Commands of these terms, from the index `first` on."""
+    return [entry(index, term) for index, term in enumerate(terms, first)]
+
+
+def commands_in(log: "list[Entry]") -> "list[str]":
+    return [text_of(entry) for entry in log if entry[1] == COMMAND]
+
+
+def members_text(members: Members) -> str:
+    others = [", %s %d" % (ROLES[members.role(node)], node) for node in members.others]
+    return "voters " + " ".join([str(node) for node in members.voters]) + "".join(others)
+
+
 def text_of(entry: "Entry") -> str:
     _, kind, data = entry
     if kind != COMMAND:
-        return "members" if kind == CONFIG else "no-op"
+        return members_text(Members(data)) if kind == CONFIG else "no-op"
     if len(data) >= HEADER_BYTES and not data[3]:  # A test may also propose bare bytes.
         data = data[HEADER_BYTES:]
     try:

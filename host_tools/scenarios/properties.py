@@ -1,4 +1,4 @@
-"""The five properties of the paper's Figure 3, checked after each step of a node."""
+"""The five properties of the paper's Figure 3, and that no read is stale (section 8)."""
 
 from host_tools.scenarios.entries import text_of
 from raft.consensus.rpc import COMMAND
@@ -13,6 +13,14 @@ class Violation(AssertionError):
     """A property is broken. The message names it, and the committed entry that is lost."""
 
 
+class Read:
+    """A client's read. result: the commands that the node replies with, or None until it does."""
+
+    def __init__(self, committed: int) -> None:
+        self.result: list[str] | None = None
+        self.committed = committed  # how many entries were committed when the read began
+
+
 class Properties:
     """leaders: the node that has led each term. committed: the entries, in order."""
 
@@ -22,6 +30,11 @@ class Properties:
         self._committed_in: list[int] = []  # the term in which each of them was committed
         self._led_to: dict[int, int] = {}  # by term: the last index of its leader's log
         self._seen: dict[tuple[int, int], tuple] = {}  # by index and term: see `_check_logs_match`
+
+    def take_as_committed(self, log: "list[Entry]") -> None:
+        """Before the first step: given logs show that these entries were committed."""
+        self.committed = list(log)
+        self._committed_in = [log[-1][0] for _ in log]
 
     def check(self, server: "Server", running: "list[Server]") -> None:
         """Check what the last step of that node can have broken. Raises Violation."""
@@ -75,6 +88,16 @@ class Properties:
                 what = "applies %r as entry %d" % (text_of(entry), i + 1)
                 raise self._broken("State Machine Safety", server, what)
         server.checked_commit = commit
+
+    def check_read(self, server: "Server", read: Read) -> None:
+        """That node replies with what it has applied. Raises Violation."""
+        for i in range(len(server.applied), read.committed):
+            if self.committed[i][1] == COMMAND:
+                raise Violation(
+                    "Linearizability is broken: node %d replies to a read with a stale state."
+                    " It hasn't applied entry %d, %r, which was committed before the read began."
+                    % (server.node, i + 1, text_of(self.committed[i]))
+                )
 
     def _holds(self, server: "Server", i: int) -> bool:
         return i < len(server.stored) and server.stored[i] == self.committed[i]

@@ -1,23 +1,30 @@
 """A cluster in which nothing happens unless the test says so."""
 
-from host_tools.scenarios.entries import command
-from host_tools.scenarios.properties import Properties, Violation
+from host_tools.scenarios.entries import command, entries
+from host_tools.scenarios.given import check_logs, committed_terms
+from host_tools.scenarios.properties import Properties, Read, Violation
 from host_tools.scenarios.recording import Recording
 from host_tools.scenarios.server import Server
 from raft.consensus.notices import NEWS_MS
 from raft.consensus.raft import Raft
-from raft.consensus.rpc import COMMAND
+from raft.consensus.rpc import COMMAND, MAX_NUMBER
+from raft.members import MAX_MEMBERS, ROLES, Members, record
+from raft.refusals import Refused
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Callable
+    from typing import Callable, Sequence, TypeVar
 
     from raft.consensus.rpc import Message
 
+    T = TypeVar("T")
     Ids = int | tuple[int, ...]  # () stands for all nodes.
 
 STEP_MS = 10  # of `Scenario.run`
 MAX_NODES = 9
+MAX_SNAPSHOT_BYTES = 40_000  # A node's flash holds two of them beside its log.
+OPTIONS = ("lease", "remove_dead_ms", "least_voters")
+NEW_ROLES = ("voter", "standby", "learner", "out")
 MAX_DELIVERIES = 10_000  # more than nodes have to exchange while no time passes
 
 
@@ -25,13 +32,20 @@ class Scenario:
     """The nodes 1 to `nodes`, or the given servers. `scenario[1]` is node 1.
 
     core: `Raft`, `PlainRaft` or a subclass of your own. seed: of the election timeouts.
+    logs: by node, the term of each entry that it starts with. options: of the core.
     wire: the messages that are under way, the oldest first. cut: the links (from, to) that lose
-    everything. down: the nodes without power. Each step raises Violation if it breaks Figure 3.
+    everything. down: the nodes without power.
+    Each step raises Violation if it breaks Figure 3, or if a node replies to a read with old data.
     """
 
     def __init__(
-        self, nodes: "int | list[Server]" = 3, core: "type[Raft]" = Raft, seed: int = 1
-    ) -> None:
+        self, nodes: "int | list[Server]" = 3, core: "type[Raft]" = Raft, seed: int = 1,
+        logs: "dict[int, Sequence[int]] | None" = None, **options: int,
+    ) -> None:  # fmt: skip
+        for name in options:
+            if name not in OPTIONS:
+                raise TypeError("%r is none of the options %s" % (name, ", ".join(OPTIONS)))
+        self._core, self._options = core, options
         self.members: dict[int, Server] = {}
         self.wire: list[Message] = []
         self.cut: set[tuple[int, int]] = set()
@@ -44,9 +58,25 @@ class Scenario:
             if not (isinstance(nodes, int) and 1 <= nodes <= MAX_NODES):
                 raise ValueError("a scenario has 1 to %d nodes, not %r" % (MAX_NODES, nodes))
             voters = tuple(range(1, nodes + 1))
-            nodes = [Server(node, voters, self._draw, core) for node in voters]
+            nodes = [self.new_server(node, voters) for node in voters]
         for server in nodes:
             self.add(server)
+        if logs:
+            self._give(logs)
+
+    def new_server(self, node: int, founders: "tuple[int, ...]") -> Server:
+        return Server(node, founders, self._draw, self._core, **self._options)
+
+    def _give(self, logs: "dict[int, Sequence[int]]") -> None:
+        """All nodes start in the newest term of any log, so that no term gets a second leader."""
+        check_logs(logs)
+        terms: dict[int, list[int]] = {node: [] for node in self.members}
+        terms.update({self[node].node: list(logs[node]) for node in logs})
+        newest = max([0] + [log[-1] for log in terms.values() if log])
+        for node in sorted(terms):
+            self[node].replace_flash(entries(1, *terms[node]), newest)
+        self.properties.take_as_committed(entries(1, *committed_terms(list(terms.values()))))
+        self.recording.clear()
 
     def _draw(self, low: int, high: int) -> int:
         """`random` would differ between the interpreters."""
@@ -87,14 +117,59 @@ class Scenario:
         if not isinstance(text, str):
             raise TypeError("a command is a text, such as 'x=1', not %r" % (text,))
         self._writes += 1
-        self._running(node).core.pass_time(NEWS_MS)  # In a burst, followers learn of commits later.
-        self.recording.deed("A client asks node %d to write %s." % (node, text.strip()))
-        return self.propose(node, command(text, session, self._writes))
+        core, data = self._running(node).core, command(text, session, self._writes)
+        core.pass_time(NEWS_MS)  # In a burst, followers learn of commits later.
+        return self._request(node, "write " + text.strip(), lambda: core.propose(COMMAND, data))
 
     def propose(self, node: int, data: bytes) -> int:
         index = self._running(node).core.propose(COMMAND, data)
         self.work(node)
         return index
+
+    def read(self, node: int) -> Read:
+        """Start a linearizable read on that node. Raises NotLeader if it knows no leader."""
+        core, read = self._running(node).core, Read(len(self.properties.committed))
+        self._request(node, "read", lambda: core.read(read))
+        return read
+
+    def change(self, leader: int, nodes: "Ids", role: str, priority: int = 0) -> int:
+        """Propose that these nodes get that role, and return the entry's index. Raises Refused.
+
+        A node that doesn't exist yet is started with an empty flash.
+        """
+        ids = (nodes,) if isinstance(nodes, int) else nodes
+        if role not in NEW_ROLES:
+            raise ValueError("%r is none of the roles %s" % (role, ", ".join(NEW_ROLES)))
+        core = self._running(leader).core
+        members = core.members
+        for node in ids:
+            if role == "out":
+                members = Members(members.without_member(self[node].node))
+            elif isinstance(node, int) and 1 <= node <= MAX_MEMBERS:
+                members = Members(members.with_member(record(node, ROLES.index(role), priority)))
+            else:
+                raise ValueError("a scenario's ids are 1 to %d, not %r" % (MAX_MEMBERS, node))
+        wish = "remove %s" if role == "out" else "give %s the role " + role
+        index = self._request(leader, wish % _named(ids), lambda: core.change(members.data))
+        for node in ids:
+            if node not in self.members:
+                self.add(self.new_server(node, ()))
+        return index
+
+    def transfer(self, leader: int, successor: int) -> None:
+        """Let that leader start to hand over. Raises Refused."""
+        core, wish = self._running(leader).core, "hand over to node %d" % self[successor].node
+        self._request(leader, wish, lambda: core.transfer(successor))
+
+    def _request(self, node: int, wish: str, call: "Callable[[], T]") -> "T":
+        self.recording.deed("A client asks node %d to %s." % (node, wish))
+        try:
+            result = call()
+        except Refused as e:
+            self.recording.deed("Node %d refuses: %s." % (node, e))
+            raise
+        self.work(node)
+        return result
 
     def crash(self, *nodes: int) -> None:
         """Each keeps only its flash. What it has sent is still under way."""
@@ -111,11 +186,23 @@ class Scenario:
         self[node].start()
         return self[node]
 
-    def compact(self, node: int) -> None:
-        """Replace the node's whole log, which must be applied, by a snapshot."""
-        self._running(node).compact()
-        self[node].forget()
-        self.recording.deed("Node %d replaces its log by a snapshot." % node)
+    def wipe(self, node: int, knows: bool = True) -> Server:
+        """The node loses its flash, and starts again. If it knows that, it is in doubt."""
+        self.recording.deed("Node %d loses its flash, and starts empty." % self[node].node)
+        self.down.discard(node)
+        self[node].replace_flash(doubt=MAX_NUMBER if knows else 0)
+        return self[node]
+
+    def compact(self, node: int, size: int = 0) -> None:
+        """Replace the entries that the node has applied by a snapshot of at least `size` bytes."""
+        server = self._running(node)
+        if not server.applied:
+            raise ValueError("node %d has applied nothing that a snapshot could hold" % node)
+        if not 0 <= size <= MAX_SNAPSHOT_BYTES:
+            raise ValueError("a snapshot has at most %d bytes, not %d" % (MAX_SNAPSHOT_BYTES, size))
+        server.compact(size)
+        what = "Node %d replaces its log up to entry %d by a snapshot."
+        self.recording.deed(what % (node, server.snapshot))
         self.work(node)
 
     def work(self, node: int) -> None:
@@ -129,9 +216,18 @@ class Scenario:
         server.out.clear()
         try:
             self.properties.check(server, self.up())
+            self._reply_to_reads(server)
         except Violation as e:
             self.recording.add("a", str(e), True)
             raise
+
+    def _reply_to_reads(self, server: Server) -> None:
+        for read, index in server.reads:
+            if isinstance(read, Read) and read.result is None and index <= len(server.applied):
+                read.result = server.committed
+                last = "the writes up to " + read.result[-1] if read.result else "no write"
+                self.recording.deed("Node %d replies to a read with %s." % (server.node, last))
+                self.properties.check_read(server, read)
 
     def _running(self, node: int) -> Server:
         if self[node].node in self.down:
@@ -191,10 +287,11 @@ class Scenario:
         self.deliver_all()
         return self[node]
 
-    def beat(self, node: int) -> None:
+    def beat(self, node: int, times: int = 1) -> None:
         """Let that leader send its heartbeats, and deliver all messages."""
-        self.tick(node, self[node].core.heartbeat_ms)
-        self.deliver_all()
+        for _ in range(times):
+            self.tick(node, self[node].core.heartbeat_ms)
+            self.deliver_all()
 
     # The network
 
@@ -242,7 +339,7 @@ class Scenario:
         for inside in self._ids(nodes):
             for outside in set(self.members) - set(nodes):
                 self.cut.update([(inside, outside), (outside, inside)])
-        self.recording.deed("Cut off: %s." % ", ".join(["node %d" % node for node in nodes]))
+        self.recording.deed("Cut off: %s." % _named(nodes))
         self.recording.on_links(self.cut)
 
     def heal(self) -> None:
@@ -253,3 +350,7 @@ class Scenario:
     def _ids(self, ids: "Ids") -> "list[int]":
         named = (ids,) if isinstance(ids, int) else ids
         return [self[node].node for node in named or self.members]
+
+
+def _named(nodes: "Sequence[int]") -> str:
+    return ", ".join(["node %d" % node for node in nodes])

@@ -1,11 +1,11 @@
 """One node of a scenario: the shipped core over the shipped flash log, without a network."""
 
 from host_tools.scenarios.driver import drive
-from host_tools.scenarios.entries import restored, snapshot_of, text_of
+from host_tools.scenarios.entries import commands_in, restored, snapshot_of
 from host_tools.scenarios.recording import Recording, Witness
 from host_tools.virtual.hardware.nor import BLOCK_BYTES, NorFlash
 from raft.consensus.raft import Raft
-from raft.consensus.rpc import COMMAND, PRE_VOTE, VOTE, copy_of
+from raft.consensus.rpc import PRE_VOTE, VOTE, copy_of
 from raft.members import founders
 from raft.storage.log import Log
 from raft.storage.ring import Compacted
@@ -14,7 +14,7 @@ from raft.wire.messages import MAX_PIECE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Callable
+    from typing import Callable, Sequence
 
     from host_tools.scenarios.entries import Entry
     from raft.consensus.ready import Ready
@@ -46,7 +46,7 @@ class MemoryFlash(NorFlash):
 
 
 class Server:
-    """Its state machine is the list `applied`. Without voters, it waits to be added.
+    """Its state machine is the list `applied`. Without founders, it waits to be added.
 
     draw(low, high): chooses each election timeout. ram_bytes: of the log's cache. options: of the
     core. out: the messages that it has sent. reads: the (token, index) that it may answer.
@@ -55,14 +55,24 @@ class Server:
     """
 
     def __init__(
-        self, node: int, voters: "tuple[int, ...]", draw: "Callable[[int, int], int]",
-        core: "type[Raft]" = Raft, flash: "NorFlash | None" = None, ram_bytes: int = 0,
-        **options: int,
+        self, node: int, founders: "tuple[int, ...]", draw: "Callable[[int, int], int]",
+        core: "type[Raft]" = Raft, ram_bytes: int = 0, **options: int,
     ) -> None:  # fmt: skip
-        self.node, self.voters, self.ram_bytes = node, voters, ram_bytes
-        self.flash = flash or MemoryFlash(SECTORS)
+        self.node, self.founders, self.ram_bytes = node, founders, ram_bytes
         self.recording = Recording()
         self._draw, self._core_class, self._options = draw, core, options
+        self.replace_flash()
+
+    def blank_flash(self) -> NorFlash:
+        return MemoryFlash(SECTORS)
+
+    def replace_flash(
+        self, log: "Sequence[Entry]" = (), term: int = 0, vote: int = 0, doubt: int = 0
+    ) -> None:
+        """Start from a new flash that holds only this."""
+        self.flash = self.blank_flash()
+        if term or doubt:
+            Store(self.flash, self.node).append(True, term, vote, 1, log, doubt)
         self.start()
 
     def start(self) -> None:
@@ -70,7 +80,7 @@ class Server:
         store = self.store = Store(self.flash, self.node)
         self.log = Log(store, self.ram_bytes)
         self.core = self._core_class(
-            self.node, founders(self.voters), self.log, store.term, store.vote, self._draw,
+            self.node, founders(self.founders), self.log, store.term, store.vote, self._draw,
             doubt=store.doubt, **self._options,  # type: ignore[arg-type]
         )  # fmt: skip
         self._witness = Witness(self)
@@ -97,14 +107,29 @@ class Server:
         return self.core.vote
 
     @property
+    def voters(self) -> "list[int]":
+        """Those of the last configuration in its log."""
+        return list(self.core.members.voters)
+
+    @property
+    def terms(self) -> "list[int]":
+        """The term of each entry in its log."""
+        return [entry[0] for entry in self.entries()]
+
+    @property
+    def snapshot(self) -> int:
+        """The last index that its snapshot stands for, or 0."""
+        return self.log.snapshot().index
+
+    @property
     def written(self) -> "list[str]":
         """The commands in its log."""
-        return [text_of(entry) for entry in self.stored if entry[1] == COMMAND]
+        return commands_in(self.stored)
 
     @property
     def committed(self) -> "list[str]":
         """The commands that it knows to be committed, and so has applied."""
-        return [text_of(entry) for entry in self.applied if entry[1] == COMMAND]
+        return commands_in(self.applied)
 
     def entries(self) -> "list[Entry]":
         """All entries of its log. Those that have left it are taken from `applied`."""
@@ -164,30 +189,21 @@ class Server:
 
     # Snapshots
 
-    def compact(self, size: int = 0, fill: int = 0) -> None:
-        """Write a snapshot of all that is applied. size, fill: see `snapshot_of`."""
-        self._write_snapshot(len(self.applied), snapshot_of(self.applied, size, fill, self.voters))
+    def compact(self, size: int = 0, fill: int = 0, keeps: bool = False) -> None:
+        """Write a snapshot of all that is applied. size, fill: see `snapshot_of`.
 
-    def forget(self) -> None:
-        """Let the flash's ring come round, which erases the entries that the snapshot replaces."""
-        store = self.store
-        assert store.snapshot.index == self.log.last, "its log has entries that aren't applied"
-        index, data, floor = store.snapshot.index, self._snapshot_data(), store.floor
-        while store.oldest < floor:
-            store.end = BLOCK_BYTES
-            store.append(True, store.term, store.vote, 0, ())
-            if store.used_sectors() > store.sectors // 2:
-                self._write_snapshot(index, data)
-
-    def _write_snapshot(self, index: int, data: bytes) -> None:
-        store = self.store
+        keeps: whether those entries stay readable, as on a board until it needs their sectors.
+        """
+        store, index = self.store, len(self.applied)
+        data = snapshot_of(self.applied, size, fill, self.founders)
         self.log.coming = None  # as in compaction.py
-        store.end = BLOCK_BYTES  # A snapshot that starts a sector needs none of the earlier ones.
         store.begin_snapshot(index, self.log.term(index))
         for at in range(0, len(data), MAX_PIECE):
             store.add_to_snapshot(data[at : at + MAX_PIECE])
-        store.end_snapshot(True)
-        assert store.snapshot.index == index and store.snapshot.size == len(data)
+        store.end_snapshot(keeps)
+        if not keeps:  # The store has dropped all entries, also those after the snapshot.
+            store.append(False, 0, 0, index + 1, self.stored[index:])
+            self.log.stable(index)  # The log's cache lets go of them too.
 
     def _snapshot_data(self) -> bytes:
         data = b""

@@ -11,6 +11,7 @@ from functools import cache, partial
 from heapq import heappop, heappush
 
 from host_tools.scenarios.driver import drive
+from host_tools.scenarios.entries import entries
 from raft.consensus.constants import LEADER
 from raft.members import founders
 from raft.storage.log import Log
@@ -19,7 +20,6 @@ from raft.wire.messages import Message
 from tests.benchmarks.elections.conditions import Conditions
 from tests.cluster.board import US
 from tests.cluster.simulator import ERASE_US
-from tests.firmware.consensus.nodes import entries
 from tests.support.portable.dice import Dice
 from tests.support.portable.flash import RamFlash
 

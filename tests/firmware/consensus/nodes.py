@@ -5,15 +5,15 @@ Unlike those of the kit, they have a flash that can fail, and their messages pas
 
 from binascii import crc32
 
+from host_tools.scenarios.entries import entries
 from host_tools.scenarios.scenario import Scenario
 from host_tools.scenarios.server import Server
-from raft.consensus.constants import CANDIDATE, ELECTION_MS, LEADER, PRE_CANDIDATE
+from raft.consensus.constants import CANDIDATE, ELECTION_MS, HEARTBEAT_MS, LEADER, PRE_CANDIDATE
 from raft.limits import CACHED_BYTES
 from raft.storage.store import Store
 from raft.wire.messages import (
     APPEND,
     APPEND_REPLY,
-    COMMAND,
     COMMIT,
     MAX_DATAGRAM,
     MAX_NUMBER,
@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 CLUSTER = "test"
 SECTORS = 16
 LOW_MS, HIGH_MS = ELECTION_MS
+CHECK = HIGH_MS // HEARTBEAT_MS  # heartbeats between two checks of the quorum
 GRANTED = 1  # index of a reply that grants a vote
 EARLY = (APPEND, COMMIT, SNAPSHOT)  # what a leader may send before its own log is written
 
@@ -44,16 +45,6 @@ _codecs: dict[int, Codec] = {}
 def highest(low: int, high: int) -> int:
     """The election timeout of nodes that are to stand only when the test says so."""
     return high
-
-
-def entry(index: int, term: int) -> tuple[int, int, bytes]:
-    """A command without a session; one index and one term make one entry, as in a real log."""
-    return term, COMMAND, b"%d.%d" % (index, term)
-
-
-def entries(first: int, *terms: int) -> list[tuple[int, int, bytes]]:
-    """Commands of these terms, the first at index `first`."""
-    return [entry(first + i, term) for i, term in enumerate(terms)]
 
 
 def letter(kind: int, src: int, dst: int, term: int, index: int = 0, log_term: int = 0,
@@ -112,10 +103,13 @@ class Member(Server):
                  term: int = 0, vote: int = 0, draw: "Callable[[int, int], int]" = highest,
                  ram_bytes: int = CACHED_BYTES, sectors: int = SECTORS,
                  **options: "int | bool") -> None:  # fmt: skip
-        flash = RamFlash(sectors)
+        self._sectors = sectors
+        super().__init__(node, voters, draw, ram_bytes=ram_bytes, **options)
         if terms or term:
-            Store(flash, node).append(True, term or terms[-1], vote, 1, entries(1, *terms))
-        super().__init__(node, voters, draw, flash=flash, ram_bytes=ram_bytes, **options)
+            self.replace_flash(entries(1, *terms), term or terms[-1], vote)
+
+    def blank_flash(self) -> RamFlash:
+        return RamFlash(self._sectors)
 
     def start(self) -> None:
         self.flash = self.flash.copy()
@@ -182,10 +176,6 @@ class Member(Server):
         """Let this one acknowledge all that it has as a leader."""
         self.hear(APPEND_REPLY, peer, self.core.term, index=self.log.last, ctx=1)
 
-    def terms(self) -> list[int]:
-        """The terms of all entries of its log."""
-        return [term for term, _, _ in self.entries()]
-
     def hard_state(self) -> tuple[int, int]:
         """(term, vote) that a power cut at this moment would leave."""
         store = Store(self.flash.copy(), self.node)
@@ -203,10 +193,24 @@ def settled_leader(
     return node
 
 
-def group_of(count: int, draw: "Callable[[int, int], int]" = highest,
-             ram_bytes: int = CACHED_BYTES) -> Scenario:  # fmt: skip
-    voters = tuple(range(1, count + 1))
-    return Scenario([Member(n, voters, draw=draw, ram_bytes=ram_bytes) for n in voters])
+class Group(Scenario):
+    """A scenario of Members, also of those that join later."""
+
+    def __init__(self, count, draw=highest, ram_bytes=CACHED_BYTES, **options):
+        self._draw_timeout, self._ram_bytes = draw, ram_bytes
+        super().__init__(count, **options)
+
+    def new_server(self, node, founders):
+        draw, ram_bytes = self._draw_timeout, self._ram_bytes
+        return Member(node, founders, draw=draw, ram_bytes=ram_bytes, **self._options)
+
+
+def settled(count: int = 3, **options) -> Scenario:
+    """Node 1 leads, and all know what is committed."""
+    group = Group(count, **options)
+    group.elect(1)
+    group.beat(1)
+    return group
 
 
 def pass_term(group: Scenario, candidate: int) -> None:
@@ -221,15 +225,12 @@ def far_behind(size: int = 0, count: int = 3) -> Scenario:
 
     These stand for the entries 1 to 11 and have `size` bytes at least; it has the first entry.
     """
-    group = group_of(count, ram_bytes=0)
-    group.elect(1)
-    group.beat(1)
+    group = settled(count, ram_bytes=0)
     group.crash(count)
     for i in range(10):
         group.propose(1, b"command %d" % i)
         group.deliver_all()
     group.beat(1)
     for member in group.up():
-        member.compact(size)
-        member.forget()
+        group.compact(member.node, size)
     return group

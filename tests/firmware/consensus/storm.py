@@ -6,7 +6,7 @@ Portable. One seed gives one sequence of events, on every interpreter.
 
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.core import Busy
-from tests.firmware.consensus.nodes import group_of
+from tests.firmware.consensus.nodes import Group
 from tests.support.portable.dice import Dice
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -25,7 +25,7 @@ class Storm:
     def __init__(self, seed: int, nodes: int, compacts: bool = False) -> None:
         self._dice = Dice(seed)
         self._compacts = compacts
-        self.group = group_of(nodes, draw=self._dice.draw, ram_bytes=200)
+        self.group = Group(nodes, draw=self._dice.draw, ram_bytes=200)
         self._commands = 0
 
     def blow(self, steps: int, look: "Callable[[Scenario], None]") -> None:
@@ -94,7 +94,6 @@ class Storm:
             and store.used_sectors() <= ROOM_SECTORS
         ):
             member.compact(self._dice.below(MOST_SNAPSHOT_BYTES))
-            member.forget()
 
     def _victim(self) -> int:
         """The leader or any other."""

@@ -1,15 +1,10 @@
 """How old a node's own copy may be: for how long there may be commits that it doesn't know of."""
 
+from host_tools.scenarios.entries import entries
 from host_tools.scenarios.scenario import STEP_MS
 from raft.consensus.constants import ELECTION_MS, HEARTBEAT_MS, LEADER
 from raft.wire.messages import APPEND, APPEND_REPLY, MAX_NUMBER, SNAPSHOT
-from tests.firmware.consensus.nodes import (
-    HIGH_MS,
-    Member,
-    entries,
-    group_of,
-    settled_leader,
-)
+from tests.firmware.consensus.nodes import HIGH_MS, Group, Member, settled_leader
 from tests.support.portable.dice import Dice
 
 PORTABLE = True
@@ -51,7 +46,7 @@ def test_a_leader_that_has_committed_nothing_itself_does_not_know_what_is_commit
 def test_a_follower_of_a_leader_that_was_deposed_may_not_know_either() -> None:
     for seed in range(SEEDS):
         # given a leader that is cut off together with one follower
-        group = group_of(5, draw=Dice(seed).draw)
+        group = Group(5, draw=Dice(seed).draw)
         group.elect(1)
         group.beat(1)
         group.isolate(1, 2)

@@ -1,8 +1,9 @@
 """Figure 2, AppendEntries RPC, receiver implementation: its five rules."""
 
+from host_tools.scenarios.entries import entries
 from raft.consensus.constants import FOLLOWER, NOBODY
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, COMMIT
-from tests.firmware.consensus.nodes import Member, entries
+from tests.firmware.consensus.nodes import Member
 
 PORTABLE = True
 
@@ -24,7 +25,7 @@ def test_rule_1_an_append_of_an_older_term_is_refused_and_changes_nothing() -> N
         (reply,) = node.hear(kind, 2, term=2, index=2, log_term=1, commit=2, ctx=7, entries=more)
 
         assert (reply.kind, reply.dst, reply.term, reply.ctx) == (APPEND_REJECT, 2, 3, 0)
-        assert node.terms() == [1, 1]
+        assert node.terms == [1, 1]
         assert node.core.commit == 0
         assert node.core.leader == NOBODY
         assert node.core.due_ms() == due  # such a leader doesn't hold off an election
@@ -40,7 +41,7 @@ def test_rule_2_an_append_behind_an_entry_that_is_missing_or_of_another_term_is_
         # the hint: an entry of its own, from where the two logs may agree
         assert reply.index <= index
         assert reply.log_term == node.log.term(reply.index) <= log_term
-        assert node.terms() == [1, 2]
+        assert node.terms == [1, 2]
 
 
 def test_rule_2_an_append_behind_an_entry_that_matches_is_accepted() -> None:
@@ -60,9 +61,9 @@ def test_rule_3_a_conflicting_entry_goes_and_all_that_follow_it() -> None:
     (reply,) = node.hear(APPEND, 2, 2, index=1, log_term=1, entries=entries(2, 2))
 
     assert (reply.kind, reply.index) == (APPEND_REPLY, 2)
-    assert node.terms() == [1, 2]
+    assert node.terms == [1, 2]
     node.start()  # and in flash as well
-    assert node.terms() == [1, 2]
+    assert node.terms == [1, 2]
 
 
 def test_rule_3_entries_before_the_conflict_stay() -> None:
@@ -70,7 +71,7 @@ def test_rule_3_entries_before_the_conflict_stay() -> None:
 
     node.hear(APPEND, 2, 3, index=1, log_term=1, entries=entries(2, 1, 2, 3))
 
-    assert node.terms() == [1, 1, 2, 3]
+    assert node.terms == [1, 1, 2, 3]
 
 
 def test_rule_4_entries_that_are_not_yet_in_the_log_are_appended() -> None:
@@ -81,7 +82,7 @@ def test_rule_4_entries_that_are_not_yet_in_the_log_are_appended() -> None:
         (reply,) = node.hear(APPEND, 2, 3, first - 1, 1 if first > 1 else 0, entries=more)
 
         assert (reply.kind, reply.index) == (APPEND_REPLY, 4)
-        assert node.terms() == [1, 1, 2, 3]
+        assert node.terms == [1, 1, 2, 3]
         assert node.log.entry(4) == more[-1]
 
 

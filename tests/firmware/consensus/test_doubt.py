@@ -3,7 +3,7 @@
 Its answers count for nothing until it is known to hold all that it can have acknowledged.
 """
 
-from host_tools.scenarios.entries import snapshot_of
+from host_tools.scenarios.entries import entries, snapshot_of
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY
 from raft.storage.store import Store
@@ -27,18 +27,16 @@ from raft.wire.messages import (
 from tests.firmware.consensus.nodes import (
     GRANTED,
     HIGH_MS,
-    SECTORS,
+    Group,
     Member,
-    entries,
     far_behind,
-    group_of,
     letter,
     pieces,
     settled_leader,
 )
 from tests.firmware.storage.model import read_snapshot
 from tests.support.portable.dice import Dice
-from tests.support.portable.flash import CUT_STRIDE, PowerCut, RamFlash
+from tests.support.portable.flash import CUT_STRIDE, PowerCut
 
 PORTABLE = True
 
@@ -56,25 +54,13 @@ def doubter(doubt: int, *terms: int, term: int = 2, vote: int = NOBODY) -> Membe
     return node
 
 
-def damage(group: Scenario, node: int, doubt: int = ALL, terms: int = 0) -> Member:
-    """A node starts again, and has lost all but its term; of that as many as `terms` too.
-
-    What is under way goes on.
-    """
-    member = group.members[node]
-    member.flash = RamFlash(SECTORS)
-    store = Store(member.flash, node)
-    store.append(True, member.core.term - terms, NOBODY, 0, (), doubt)
-    return group.restart(node)
-
-
 def durable_doubt(node: Member) -> int:
     return Store(node.flash.copy(), node.node).doubt
 
 
 def settled_group(count: int = 3) -> Scenario:
     """Node 1 leads, and all have entries 1 to 4 and know that they are committed."""
-    group = group_of(count, draw=Dice(1).draw)
+    group = Group(count, draw=Dice(1).draw)
     group.elect(1)
     for data in (b"a", b"b", b"c"):
         group.propose(1, data)
@@ -153,7 +139,7 @@ def test_a_node_in_doubt_follows_and_says_that_it_doubts() -> None:
     assert (reply.kind, reply.term) == (DOUBT_REJECT, 3)
 
     assert node.core.leader == 2
-    assert node.terms() == [1, 1, 3, 3]
+    assert node.terms == [1, 1, 3, 3]
 
 
 def test_its_answers_do_not_commit() -> None:
@@ -258,7 +244,7 @@ def test_answers_without_doubt_count_again_but_not_what_was_said_before() -> Non
 
 def test_a_node_in_doubt_takes_entries_and_applies_them() -> None:
     group = settled_group()
-    lost = damage(group, 3)
+    lost = group.wipe(3)
     assert lost.log.last == 0
 
     for _ in range(3):
@@ -270,7 +256,7 @@ def test_a_node_in_doubt_takes_entries_and_applies_them() -> None:
 
 def test_a_node_in_doubt_takes_a_snapshot() -> None:
     group = far_behind(3 * MAX_PIECE)
-    lost = damage(group, 3)
+    lost = group.wipe(3)
     seen = []
     for _ in range(4):
         seen.extend(kinds(group))
@@ -339,7 +325,7 @@ def test_a_snapshot_that_is_in_the_flash_already_ends_the_doubt_at_the_start() -
     for doubt, left in ((3, 0), (4, 4), (ALL, ALL)):
         node = Member(1, VOTERS, terms=(1, 1, 1), term=1)
         node.hear(APPEND, 2, 1, 3, 1, commit=3)
-        node.compact()
+        node.compact(keeps=True)
         node.store.append(True, 1, NOBODY, 0, (), doubt)
 
         node.start()
@@ -355,7 +341,7 @@ def test_a_snapshot_that_is_in_the_flash_already_ends_the_doubt_at_the_start() -
 def test_when_all_others_vouch_for_it_a_node_is_trusted_again() -> None:
     for count in (3, 4, 5):
         group = settled_group(count)
-        lost = damage(group, count)
+        lost = group.wipe(count)
 
         seen = []
         for _ in range(4):
@@ -384,7 +370,7 @@ def test_when_all_others_vouch_for_it_a_node_is_trusted_again() -> None:
 def test_no_trust_is_given_without_an_intact_majority() -> None:
     for count, silent in (3, (2,)), (4, (2,)), (5, (2, 3)):
         group = settled_group(count)
-        lost = damage(group, count)
+        lost = group.wipe(count)
         for node in silent:
             group.crash(node)
 
@@ -398,7 +384,7 @@ def test_no_trust_is_given_without_an_intact_majority() -> None:
 
 def test_two_damaged_nodes_of_five_are_trusted_again() -> None:
     group = settled_group(5)
-    lost = [damage(group, node) for node in (4, 5)]
+    lost = [group.wipe(node) for node in (4, 5)]
 
     group.run(4 * HIGH_MS)
 
@@ -489,7 +475,7 @@ def test_no_trust_is_given_to_a_node_that_lacks_what_it_may_have_acknowledged() 
 
 def test_trust_is_believed_only_of_the_leader_of_the_term() -> None:
     group = settled_group()
-    lost = damage(group, 3)
+    lost = group.wipe(3)
     trust = until_trust(group)
     assert (trust.src, trust.dst, trust.term, trust.index) == (1, 3, 1, 4)
 
@@ -511,7 +497,7 @@ def test_trust_is_not_believed_of_a_leader_that_wasnt_heard_yet() -> None:
 
 def test_trust_does_not_count_entries_that_are_not_durable() -> None:
     group = settled_group()
-    lost = damage(group, 3)
+    lost = group.wipe(3)
     trust = until_trust(group)
     last = lost.log.durable
 
@@ -527,7 +513,7 @@ def test_trust_does_not_count_entries_that_are_not_durable() -> None:
 def test_a_node_that_is_trusted_has_voted_for_its_leader() -> None:
     """It may have, and whom else it may have voted for in this term it doesn't know."""
     group = settled_group()
-    lost = damage(group, 3)
+    lost = group.wipe(3)
     for _ in range(3):
         group.beat(1)
     assert lost.core.doubt == 0
@@ -549,7 +535,7 @@ def lose_a_later_vote(group: Scenario, lost: Member) -> None:
     group.propose(2, b"d")
     group.deliver_all()
     assert lost.core.vote == 2
-    damage(group, 3, terms=1)
+    group.wipe(3)
     group.cut = {(1, 2), (2, 1), (2, 3), (3, 2)}
     assert group.members[1].core.role == LEADER
 
@@ -557,7 +543,7 @@ def lose_a_later_vote(group: Scenario, lost: Member) -> None:
 def test_trust_of_before_another_damage_is_not_believed() -> None:
     """It has voted in between, and the datagram comes a second time."""
     group = settled_group()
-    lost = damage(group, 3)
+    lost = group.wipe(3)
     until_trust(group)
     late = group.wire[0]
     group.deliver_all()
@@ -575,7 +561,7 @@ def test_trust_of_before_another_damage_is_not_believed() -> None:
 def test_a_node_that_is_damaged_again_is_not_vouched_for_by_answers_of_before() -> None:
     """The leader hasn't heard that it was trusted in between, and voted."""
     group = settled_group()
-    lost = damage(group, 3)
+    lost = group.wipe(3)
     until_trust(group)
     group.deliver_one()
     group.isolate(1)  # it never hears that it has arrived
@@ -596,12 +582,12 @@ def test_a_node_that_is_damaged_again_is_not_vouched_for_by_answers_of_before() 
 
 def test_a_node_that_is_damaged_twice_is_trusted_by_the_leader_that_knew_of_once() -> None:
     group = settled_group()
-    lost = damage(group, 3)
+    lost = group.wipe(3)
     until_trust(group)
     group.deliver_one()
     group.wire.clear()  # its leader never hears that it has arrived
 
-    damage(group, 3)
+    group.wipe(3)
     for _ in range(4):
         group.beat(1)
 
@@ -679,7 +665,7 @@ def test_an_entry_outlives_the_damage_of_one_that_has_acknowledged_it() -> None:
     assert group.members[1].core.commit == 5
     group.heal()
     group.crash(1)
-    damage(group, 3, doubt=5)
+    group[3].replace_flash(term=1, doubt=5)
 
     group.run(10 * HIGH_MS)
     assert group.leader() is None
@@ -694,7 +680,7 @@ def test_an_entry_outlives_the_damage_of_one_that_has_acknowledged_it() -> None:
 
 
 def test_a_vote_that_was_lost_is_not_given_a_second_time() -> None:
-    group = group_of(3)
+    group = Group(3)
     for member in group.up():
         member.core.pass_time(HIGH_MS)
     first = group.members[1]
@@ -704,7 +690,7 @@ def test_a_vote_that_was_lost_is_not_given_a_second_time() -> None:
     (vote,) = voter.hear(VOTE, 1, 1)
     assert vote.index == GRANTED
 
-    damage(group, 3, terms=1)
+    group.wipe(3)
     assert (voter.core.term, voter.core.vote) == (0, NOBODY)
     (refusal,) = voter.hear(VOTE, 2, 1)
 

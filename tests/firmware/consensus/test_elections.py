@@ -18,7 +18,7 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, LOW_MS, Member, group_of
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, LOW_MS, Group, Member
 from tests.support.portable.dice import Dice
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -99,7 +99,7 @@ def test_a_node_without_a_vote_believes_in_a_leader_that_it_hears_seldom() -> No
 
 def test_a_node_that_was_cut_off_comes_back_without_raising_the_term() -> None:
     dice = Dice(1)
-    group = group_of(3, draw=dice.draw)
+    group = Group(3, draw=dice.draw)
     group.run(SETTLED_MS)
     leader = group.leader()
     assert leader is not None
@@ -201,7 +201,7 @@ def test_a_follower_that_stood_still_hears_what_has_come_before_it_stands() -> N
 
 
 def test_a_leader_cut_off_from_the_majority_gives_way_and_the_others_elect() -> None:
-    group = group_of(5, draw=Dice(1).draw)
+    group = Group(5, draw=Dice(1).draw)
     group.run(SETTLED_MS)
     old = group.leader()
     assert old is not None
@@ -252,7 +252,7 @@ def test_a_timeout_is_what_was_drawn_to_the_millisecond() -> None:
 
 def test_two_that_stand_at_the_same_moment_do_not_split_the_vote() -> None:
     for count in (2, 3, 4, 5):
-        group = group_of(count)
+        group = Group(count)
         group.run(HIGH_MS + 50)  # all have drawn the same timeout
 
         leader = group.leader()
@@ -284,7 +284,7 @@ def test_a_vote_once_given_counts_whatever_else_its_giver_says() -> None:
 
 
 def test_a_split_vote_is_followed_by_an_election_in_the_next_term() -> None:
-    group = group_of(4, draw=Dice(3).draw)
+    group = Group(4, draw=Dice(3).draw)
     for node in (1, 2):
         member = group.members[node]
         member.stand()
@@ -333,7 +333,7 @@ def test_a_repeated_request_gets_the_same_answer() -> None:
 def test_an_election_succeeds_though_every_other_datagram_is_lost() -> None:
     for seed in range(6):
         dice = Dice(seed)
-        group = group_of(5, draw=dice.draw)
+        group = Group(5, draw=dice.draw)
         for _ in range(400):
             for member in group.up():
                 group.tick(member.node, 5)
@@ -348,7 +348,7 @@ def test_an_election_succeeds_though_every_other_datagram_is_lost() -> None:
 
 
 def test_two_nodes_need_each_other() -> None:
-    group = group_of(2, draw=Dice(1).draw)
+    group = Group(2, draw=Dice(1).draw)
     group.run(SETTLED_MS)
     leader = group.leader()
     assert leader is not None and leader.core.commit == 1

@@ -1,13 +1,10 @@
 """Reads by lease (dissertation 6.4.1), and reads at followers: nothing old is ever confirmed."""
 
-from host_tools.scenarios.scenario import Scenario
-from raft.consensus.constants import HEARTBEAT_MS, LEADER
+from raft.consensus.constants import HEARTBEAT_MS
 from raft.consensus.reads import LEASE
-from raft.members import LEARNER, record
 from raft.wire.messages import (
     APPEND,
     APPEND_REPLY,
-    COMMAND,
     PRE_VOTE,
     PRE_VOTE_REPLY,
     READ_ASK,
@@ -16,11 +13,13 @@ from raft.wire.messages import (
     Message,
 )
 from tests.firmware.consensus.nodes import (
+    CHECK,
     GRANTED,
     HIGH_MS,
     LOW_MS,
+    Group,
     Member,
-    group_of,
+    settled,
     settled_leader,
 )
 
@@ -31,114 +30,93 @@ CLOCKS = 4, 3  # the fastest clock may run by so much faster than the slowest
 LEASE_MS = LOW_MS * LEASE[0] // LEASE[1]
 
 
-def leader_with_lease() -> Member:
-    """Node 1, whose round has just been answered by node 2: no time has gone by since."""
-    node = settled_leader(lease=True)
-    renew(node)
-    return node
-
-
-def renew(node: Member) -> None:
-    for m in node.tick(HEARTBEAT_MS):
-        node.hear(APPEND_REPLY, m.dst, node.core.term, m.index + len(m.entries), ctx=m.ctx)
-
-
-def reads_at_once(node: Member) -> bool:
-    """Whether it answers a read without asking anybody."""
-    node.reads.clear()
-    node.core.read("now")
-    node.work()
-    node.take()
-    return len(node.reads) == 1
-
-
 def test_a_leader_answers_at_once_while_a_majority_has_just_heard_it() -> None:
-    node = leader_with_lease()
+    s = settled(lease=True)
 
-    assert reads_at_once(node)
-    assert node.reads == [("now", node.core.commit)]
+    assert s.read(1).result == [] and not s.wire
 
 
 def test_without_a_lease_it_asks() -> None:
-    node = settled_leader()
-    renew(node)
-
-    assert not reads_at_once(node)
+    assert settled().read(1).result is None
 
 
 def test_a_lease_ends_before_anybody_may_vote_for_another_one_whatever_clocks_do() -> None:
     fast, slow = CLOCKS
     assert LEASE_MS * fast <= LOW_MS * slow  # as the slowest clock measures the lease ...
-    node = leader_with_lease()
-    node.core.pass_time(LEASE_MS)
-    assert reads_at_once(node)
+    s = settled(lease=True)
+    s.tick(1, LEASE_MS)
+    assert s.read(1).result == []
 
-    node.core.pass_time(1)
+    s.tick(1, 1)
 
-    assert not reads_at_once(node)
+    assert s.read(1).result is None
 
 
 def test_a_lease_counts_from_when_the_round_was_sent() -> None:
-    node = settled_leader(lease=True)
-    sent = node.tick(HEARTBEAT_MS)
-    node.core.pass_time(LEASE_MS + 1)
-    for m in sent:  # the answers take their time
-        node.hear(APPEND_REPLY, m.dst, 1, m.index, ctx=m.ctx)
+    s = settled(lease=True)
+    s.tick(1, HEARTBEAT_MS)
+    s[1].core.pass_time(LEASE_MS + 1)
 
-    assert not reads_at_once(node)
+    s.deliver_all()
+
+    assert s.read(1).result is None
 
 
 def test_late_answers_to_an_earlier_round_renew_no_lease() -> None:
-    node = leader_with_lease()
-    late = node.tick(HEARTBEAT_MS)
-    node.core.pass_time(LEASE_MS)
-    renewed = node.tick(HEARTBEAT_MS)
-    for m in late:
-        node.hear(APPEND_REPLY, m.dst, 1, m.index, ctx=m.ctx)
-    assert not reads_at_once(node)
+    s = settled(lease=True)
+    s.tick(1, HEARTBEAT_MS)
+    late = s.hold()
+    s.tick(1, LEASE_MS + HEARTBEAT_MS)
+    renewed = s.hold()
+    s.release(late)
+    s.deliver_all()
+    assert s.read(1).result is None
 
-    for m in renewed:
-        node.hear(APPEND_REPLY, m.dst, 1, m.index, ctx=m.ctx)
-    renew(node)
-    assert reads_at_once(node)
+    s.release(renewed)
+    s.deliver_all()
+    s.beat(1)
+    assert s.read(1).result == []
 
 
 def test_learners_answers_give_no_lease() -> None:
-    node = settled_leader(lease=True)
-    node.core.change(node.core.members.with_member(record(4, LEARNER)))
-    node.replicate()
-    for _ in range(20):
-        for m in node.tick(HEARTBEAT_MS):
-            if m.dst == 4:
-                node.hear(APPEND_REPLY, 4, 1, m.index + len(m.entries), ctx=m.ctx)
-        if node.core.leading is None:
-            break
-        assert not reads_at_once(node)
+    s = settled(lease=True)
+    s.change(1, (4, 5), "learner")
+    s.deliver_all()
+    s.crash(2, 3)
+    s.beat(1, LEASE_MS // HEARTBEAT_MS + 1)
+
+    while s.leader():
+        assert s.read(1).result is None
+        s.beat(1)
+
+    assert s[4].core.leader == 1
 
 
 def test_no_lease_before_an_entry_of_its_term_is_committed() -> None:
-    node = Member(1, THREE, terms=(1, 1), term=1, lease=True)
-    node.lead()
+    s = Group(3, logs={node: [1, 1] for node in THREE}, lease=True)
+    s.win(1)
+    s.lose()
     for _ in range(3):
-        for m in node.tick(HEARTBEAT_MS):
-            node.hear(APPEND_REPLY, m.dst, 2, 2, ctx=m.ctx)  # they hold what was there before
+        s.tick(1, HEARTBEAT_MS)
+        s.deliver(1)
+        s.deliver(dst=1)
+        s.wire[:] = [m for m in s.wire if not m.entries]
+    assert s[1].core.peers[2].match == 2
 
-    assert not reads_at_once(node)
+    assert s.read(1).result is None
 
 
 def test_who_has_told_another_to_stand_has_no_lease_any_more() -> None:
     """Nor later in that term: a copy of what it said may still be on its way."""
-    node = leader_with_lease()
-    node.core.transfer(2)
-    node.work()
-    assert not reads_at_once(node)
+    s = settled(lease=True)
+    s.transfer(1, 2)
+    s.isolate(2)
 
-    while node.core.leading and node.core.leading.leadership_transfer.target:
-        renew(node)
-    assert node.core.role == LEADER
-    for _ in range(5):
-        renew(node)
-        assert not reads_at_once(node)
+    for _ in range(CHECK + 5):
+        assert s.read(1).result is None
+        s.beat(1)
+
+    assert not s[1].core.leading.leadership_transfer.target
 
 
 def asked_for_vote(node: Member, kind: int, term: int, is_sent: int = 0) -> bool:
@@ -181,27 +159,19 @@ def test_a_vote_in_a_term_that_has_come_by_another_way_waits_as_well() -> None:
 def test_a_leader_that_was_replaced_confirms_no_read_by_its_lease() -> None:
     """The very timing that a lease stands for, with clocks as far apart as they may be."""
     fast, slow = CLOCKS
-    group = Scenario([Member(n, THREE, lease=True) for n in THREE])
-    for member in group.up():
-        member.core.pass_time(LOW_MS)
-    old = group.elect(1)
-    for _ in range(3):
-        group.beat(1)
-    assert reads_at_once(old)
-    group.isolate(1)
-    ms = 0
-    while ms < HIGH_MS + LOW_MS:  # of the slow clock
-        ms += slow
-        old.core.pass_time(slow)
-        for node in (2, 3):
-            group.tick(node, fast)
-        group.deliver_all()
-        if group.members[2].core.role == LEADER or group.members[3].core.role == LEADER:
+    s = settled(lease=True)
+    assert s.read(1).result == []
+    s.isolate(1)
+    for _ in range((HIGH_MS + LOW_MS) // slow):
+        s.tick(1, slow)
+        for node in 2, 3:
+            s.tick(node, fast)
+        s.deliver_all()
+        if s.leader() is not s[1]:
             break
-        reads_at_once(old)
 
-    assert ms < HIGH_MS + LOW_MS
-    assert not reads_at_once(old)
+    assert s.leader() is not s[1] and s[1].role == "leader"
+    assert s.read(1).result is None
 
 
 # Reads that a follower asks its leader for
@@ -292,34 +262,23 @@ def test_a_question_asked_again_does_not_begin_anew_at_the_leader() -> None:
 
 def test_a_leader_answers_a_followers_question_only_after_a_round() -> None:
     """etcd#741: it may have been replaced"""
-    group = group_of(3)
-    old = group.elect(1)
-    group.beat(1)
-    group.cut = {(1, 2), (2, 1), (2, 3), (3, 2)}
-    group.cut |= {(3, 1)}  # its answers to rounds are lost as well ...
-    group.members[3].core.read("a")
-    group.work(3)
-    ask = [d for d in group.wire if d.kind == READ_ASK]
-    assert len(ask) == 1
+    s = settled()
+    s.isolate(2)
+    read = s.read(3)
+    s.deliver(3, 1)
+    s.cut.add((3, 1))  # Its replies to the leader's rounds are lost.
 
-    old.core.step(ask[0])  # ... but for the question
-    group.wire.clear()
-    for _ in range(3):
-        group.beat(1)
+    s.beat(1, 3)
 
-    assert group.members[3].reads == []
+    assert read.result is None
 
 
 def test_a_follower_reads_what_was_written_before_it_asked() -> None:
-    group = group_of(3)
-    group.elect(1)
-    group.beat(1)
-    index = group.propose(1, b"x")
-    group.deliver_all()
+    s = settled()
+    s.write(1, "x")
+    s.deliver_all()
 
-    group.members[3].core.read("a")
-    group.work(3)
-    group.deliver_all()
+    read = s.read(3)
+    s.deliver_all()
 
-    assert group.members[3].reads == [("a", index)]
-    assert group.members[3].applied[index - 1][1:] == (COMMAND, b"x")
+    assert read.result == ["x"]

@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.scenarios import Scenario, Violation
-from host_tools.scenarios.scenes import FILLER
+from host_tools.scenarios.scenes.stage import FILLER
 from raft.consensus.raft import Raft
 from tests.cluster.mutants.named import mistake
 

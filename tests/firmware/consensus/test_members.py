@@ -2,7 +2,7 @@
 
 from raft.consensus.constants import HEARTBEAT_MS, OTHERS_BEATS
 from raft.consensus.core import Busy, NotLeader, Refused
-from raft.consensus.non_voters import MAX_PACED, OTHERS_AT_ONCE
+from raft.consensus.non_voters import DEAD_BEATS, MAX_PACED, OTHERS_AT_ONCE
 from raft.consensus.progress import Progress
 from raft.members import (
     DEAD,
@@ -16,46 +16,14 @@ from raft.members import (
     is_valid,
     record,
 )
-from raft.wire.messages import (
-    APPEND,
-    APPEND_REJECT,
-    APPEND_REPLY,
-    COMMAND,
-    DOUBT_REPLY,
-    MAX_NUMBER,
-    SNAPSHOT_REPLY,
-    Message,
-)
-from tests.firmware.consensus.nodes import HIGH_MS, Member, group_of, settled_leader
+from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, MAX_NUMBER, TRUST
+from tests.firmware.consensus.nodes import CHECK, HIGH_MS, Group, Member, settled
 from tests.support.portable.asserts import raises
 
 PORTABLE = True
 
 THREE = (1, 2, 3)
 FIVE = (1, 2, 3, 4, 5)
-
-
-def with_members(node: Member, role: int, *others: int) -> None:
-    """Let a settled leader have these members beside its voters, and that committed."""
-    data = node.core.members.data
-    for other in others:
-        data = Members(data).with_member(record(other, role))
-    node.core.change(data)
-    node.replicate()
-
-
-def answer(node: Member, sent: list[Message], *peers: int) -> None:
-    """Let these answer all that they were sent."""
-    for m in sent:
-        if m.dst in peers:
-            index = m.index + len(m.entries)
-            node.hear(APPEND_REPLY, m.dst, node.core.term, index, commit=0, ctx=m.ctx)
-
-
-def pass_checks(node: Member, count: int, *peers: int) -> None:
-    """Let a leader check its quorum so often, while only these are heard."""
-    for _ in range(count * HIGH_MS // HEARTBEAT_MS):
-        answer(node, node.tick(HEARTBEAT_MS), *peers)
 
 
 # Configurations
@@ -119,276 +87,252 @@ def test_a_majority_of_all_voters_whoever_else_is_a_member() -> None:
 
 
 def test_only_a_leader_changes_the_members() -> None:
-    node = Member(1, THREE)
+    s = Group(3)
 
-    raises(NotLeader, node.core.change, founders((1, 2)).data)
-    raises(NotLeader, node.core.transfer, 2)
+    raises(NotLeader, s.change, 1, 3, "out")
+    raises(NotLeader, s.transfer, 1, 2)
 
 
 def test_a_change_takes_effect_when_it_is_appended() -> None:
-    node = settled_leader((1, 2, 3, 4))
+    s = settled(4)
 
-    index = node.core.change(node.core.members.without_member(4))
+    index = s.change(1, 4, "out")
 
-    assert (node.core.members.voters, node.core.members_index) == (THREE, index)
-    node.work()
-    assert [m.dst for m in node.take()] == [2, 3]
-    node.hear(APPEND_REPLY, 2, 1, index=index, ctx=3)
-    assert node.core.commit == index  # by two of three
+    assert (s[1].voters, s[1].core.members_index) == ([1, 2, 3], index)
+    assert [m.dst for m in s.wire] == [2, 3]
+    s.deliver(1, 2)
+    s.deliver(2, 1)
+    assert s[1].core.commit == index  # by two of three
 
 
 def test_two_changes_at_once_are_refused() -> None:
-    node = settled_leader()
-    index = node.core.change(node.core.members.with_member(record(4, LEARNER)))
-    before = node.log.last
+    s = settled()
+    index = s.change(1, 4, "learner")
 
-    error = raises(Busy, node.core.change, node.core.members.with_member(record(5, LEARNER)))
+    error = raises(Busy, s.change, 1, 5, "learner")
 
     assert "under way" in str(error)
-    assert (node.log.last, node.core.members.ids) == (before, (1, 2, 3, 4))
-    node.replicate()
-    assert node.core.commit == index
-    node.core.change(node.core.members.with_member(record(5, LEARNER)))
+    assert (s[1].log.last, s[1].core.members.ids) == (index, (1, 2, 3, 4))
+    s.deliver_all()
+    assert s[1].core.commit == index
+    s.change(1, 5, "learner")
 
 
 def test_a_change_of_more_than_one_voter_is_refused() -> None:
-    node = settled_leader()
+    leader = settled()[1]
 
     for voters in ((1,), (1, 2, 3, 4, 5), (1, 2, 4), (2, 4)):
-        error = raises(Refused, node.core.change, founders(voters).data)
+        error = raises(Refused, leader.core.change, founders(voters).data)
         assert "one voter at a time" in str(error)
-    assert node.core.members.voters == THREE
+    assert leader.voters == [1, 2, 3]
 
 
 def test_any_number_of_members_without_a_vote_come_and_go_at_one_time() -> None:
-    node = settled_leader()
+    s = settled()
 
-    with_members(node, LEARNER, 4, 5, 6, 7)
-    assert node.core.members.others == (4, 5, 6, 7)
+    s.change(1, (4, 5, 6, 7), "learner")
+    assert s[1].core.members.others == (4, 5, 6, 7)
 
-    node.core.change(founders(THREE).data)
-    assert node.core.members.others == ()
+    s.deliver_all()
+    s.change(1, (4, 5, 6, 7), "out")
+    assert s[1].core.members.others == ()
 
 
 def test_the_last_voter_stays() -> None:
-    node = settled_leader((1,))
-    with_members(node, LEARNER, 2)
+    s = settled(1)
+    s.change(1, 2, "learner")
 
-    for data in (node.core.members.without_member(1), node.core.members.with_role(1, LEARNER)):
-        raises(Refused, node.core.change, data)
+    for role in "out", "learner":
+        assert "the last one stays" in str(raises(Refused, s.change, 1, 1, role))
 
 
 def test_a_voter_stays_if_no_majority_would_be_heard_without_it() -> None:
-    # given five of which two are silent
-    node = settled_leader(FIVE)
-    pass_checks(node, 3, 2, 3)
+    s = settled(5)
+    s.crash(4, 5)
+    s.beat(1, 3 * CHECK)
 
-    # then none of the others can go, and those two can
-    error = raises(Refused, node.core.change, node.core.members.without_member(3))
-    assert "no majority is heard" in str(error)
-    raises(Refused, node.core.change, node.core.members.without_member(1))
-    node.core.change(node.core.members.without_member(5))
+    for node in 3, 1:
+        assert "no majority is heard" in str(raises(Refused, s.change, 1, node, "out"))
+    s.change(1, 5, "out")
 
 
 def test_a_voter_stays_if_another_one_cannot_trust_its_flash() -> None:
     """Of two that would be left, the one would wait for the other for ever."""
-    node = settled_leader()
-    node.hear(DOUBT_REPLY, 2, 1, index=1, commit=77, ctx=2)
+    s = settled()
+    s.wipe(2)
+    s.tick(1, HEARTBEAT_MS)
+    s.deliver(1, 2)
+    s.deliver(2, 1)
 
-    raises(Refused, node.core.change, node.core.members.without_member(3))
+    raises(Refused, s.change, 1, 3, "out")
 
 
 # Members without a vote
 
 
+def with_learners(*learners: int):
+    s = settled()
+    s.change(1, learners, "learner")
+    s.beat(1, 3 * OTHERS_BEATS)
+    assert all([s[node].terms == s[1].terms for node in learners])
+    return s
+
+
 def test_a_learner_is_not_counted() -> None:
-    node = settled_leader()
-    with_members(node, LEARNER, 4, 5, 6)
-    node.core.propose(COMMAND, b"x")
-    last = node.log.last
-    node.work()
-    node.take()
-    assert node.core.leading
-    round = node.core.leading.last_round
+    s = with_learners(4, 5, 6)
+    last = s.write(1, "x")
+    leader = s[1]
 
     for learner in (4, 5, 6):
-        node.hear(APPEND_REPLY, learner, 1, index=last, ctx=round)
-    assert node.core.commit == last - 1
+        leader.hear(APPEND_REPLY, learner, 1, index=last, ctx=leader.core.leading.last_round)
+    assert leader.core.commit == last - 1
 
-    node.hear(APPEND_REPLY, 2, 1, index=last, ctx=round)
-    assert node.core.commit == last
-    node.tick(HIGH_MS)
-    for _ in range(HIGH_MS // HEARTBEAT_MS):
-        answer(node, node.tick(HEARTBEAT_MS), 4, 5, 6)
-    assert node.core.leading is None  # nor does it make a quorum
+    s.deliver_all()
+    assert leader.core.commit == last
+    s.crash(2, 3)
+    s.beat(1, 2 * CHECK)
+    assert not s.leader()  # nor does it make a quorum
 
 
 def test_a_standby_that_has_caught_up_becomes_a_voter_by_itself_and_stays_one() -> None:
-    node = settled_leader()
-    with_members(node, STANDBY, 4)
-    pass_checks(node, 2, 2, 3)
-    assert node.core.members.role(4) == STANDBY  # not a word of it yet
+    s = settled()
+    s.change(1, 4, "standby")
+    s.crash(4)
+    s.beat(1, 2 * CHECK)
+    assert s[1].core.members.role(4) == STANDBY
 
-    pass_checks(node, 3, 2, 3, 4)
+    s.restart(4)
+    s.beat(1, 2 * DEAD_BEATS)  # A silent node gets few heartbeats, and needs two.
 
-    assert node.core.members.voters == (1, 2, 3, 4)
-    assert node.core.commit == node.core.members_index
-    pass_checks(node, 10, 2, 3)  # it is gone again
-    assert node.core.members.voters == (1, 2, 3, 4)
+    assert s[1].voters == [1, 2, 3, 4]
+    assert s[1].core.commit == s[1].core.members_index
+    s.crash(4)
+    s.beat(1, 10 * CHECK)
+    assert s[1].voters == [1, 2, 3, 4]
 
 
 def test_a_standby_that_cannot_trust_its_flash_has_to_wait() -> None:
-    node = settled_leader()
-    with_members(node, STANDBY, 4)
+    s = settled()
+    s.change(1, 4, "standby")
+    s.wipe(4)
 
-    for _ in range(20):
-        sent = node.tick(HEARTBEAT_MS)
-        answer(node, sent, 2, 3)
-        for m in sent:
-            if m.dst == 4:
-                node.hear(DOUBT_REPLY, 4, 1, m.index + len(m.entries), commit=7, ctx=m.ctx)
+    for _ in range(6 * CHECK):
+        s.tick(1, HEARTBEAT_MS)
+        while s.wire:
+            s.wire[:] = [m for m in s.wire if m.kind != TRUST]
+            s.deliver()
 
-    assert node.core.members.role(4) == STANDBY
+    assert s[4].terms == s[1].terms and s[1].core.members.role(4) == STANDBY
 
 
 def test_a_permanent_learner_never_becomes_a_voter() -> None:
-    node = settled_leader()
-    with_members(node, LEARNER, 4)
+    s = with_learners(4)
 
-    pass_checks(node, 20, 2, 3, 4)
+    s.beat(1, 20 * CHECK)
 
-    assert node.core.members.role(4) == LEARNER
+    assert s[1].core.members.role(4) == LEARNER
 
 
 def test_members_without_a_vote_are_sent_to_a_few_at_a_time() -> None:
-    learners = tuple(range(11, 31))
-    node = settled_leader()
-    with_members(node, LEARNER, *learners)
-    pass_checks(node, 2, 2, 3, *learners)
-    node.core.propose(COMMAND, b"x")
-    node.work()
-    node.take()
-    node.replicate()
-    leading = node.core.leading
-    assert leading and leading.non_voters.are_waiting
+    learners = tuple(range(4, 5 + 2 * OTHERS_AT_ONCE))
+    s = with_learners(*learners)
+    s.propose(1, b"x")
+    s.deliver_all()
 
     sent = []
-    ticks = 0
-    while leading.non_voters.are_waiting:
-        now = [m.dst for m in node.tick(0) if m.dst in learners]
+    for _ in range(3):
+        assert s[1].core.leading.non_voters.are_waiting
+        s.tick(1)
+        now = [m.dst for m in s.hold(1, learners)]
         assert len(now) <= OTHERS_AT_ONCE
         sent += now
-        ticks += 1
-        assert ticks < 100
 
     assert sorted(sent) == list(learners)
 
 
 def test_members_without_a_vote_are_sent_heartbeats_more_seldom() -> None:
-    node = settled_leader()
-    with_members(node, LEARNER, 4)
-    pass_checks(node, 2, 2, 3, 4)
+    s = with_learners(4)
 
-    beats = {2: 0, 4: 0}
+    beaten = []
     for _ in range(10 * OTHERS_BEATS):
-        for m in node.tick(HEARTBEAT_MS):
-            if m.kind == APPEND and m.dst in beats:
-                beats[m.dst] += 1
-            answer(node, [m], 2, 3, 4)
+        s.tick(1, HEARTBEAT_MS)
+        beaten += [m.dst for m in s.wire if m.kind == APPEND]
+        s.deliver_all()
 
-    assert beats[2] == 10 * OTHERS_BEATS
-    assert 8 <= beats[4] <= 11
+    assert beaten.count(2) == 10 * OTHERS_BEATS
+    assert 8 <= beaten.count(4) <= 11
 
 
 def test_a_learner_that_has_lost_replies_gets_heartbeats_in_a_busy_cluster() -> None:
-    node = settled_leader()
-    with_members(node, LEARNER, 4)
-    pass_checks(node, 2, 2, 3, 4)
+    s = with_learners(4)
     to_learner = []
 
     for _ in range(2 * OTHERS_BEATS):  # its window fills up, while commits keep coming
-        node.core.propose(COMMAND, b"busy")
-        sent = node.tick(HEARTBEAT_MS)
-        to_learner += [m for m in sent if m.dst == 4]
-        answer(node, sent, 2, 3)
+        s.propose(1, b"busy")
+        s.tick(1, HEARTBEAT_MS)
+        to_learner += s.hold(1, 4)
+        s.deliver_all()
 
     assert [m for m in to_learner if m.kind == APPEND and not m.entries]
 
 
-def far_ahead_of(*learners: int) -> Member:
-    """A leader that has committed thirty datagrams' worth which these learners lack."""
-    node = settled_leader()
-    with_members(node, LEARNER, *learners)
-    pass_checks(node, 2, 2, 3, *learners)
+def far_ahead_of(*learners: int):
+    """Node 1 has committed thirty datagrams' worth, and hasn't ticked since."""
+    s = with_learners(*learners)
     for _ in range(30):
-        node.core.propose(COMMAND, bytes(900))
-        node.replicate()
-    return node
-
-
-def accept(node: Member, m: Message) -> list[Message]:
-    """What the leader sends when that append is acknowledged."""
-    return node.hear(APPEND_REPLY, m.dst, node.core.term, m.index + len(m.entries), ctx=m.ctx)
-
-
-def follow_up(node: Member, sent: list[Message], count: int) -> list[int]:
-    """Acknowledge up to `count` appends in order, without a tick. Returns who was sent more."""
-    more: list[Message] = []
-    for _ in range(count):
-        if sent:
-            new = accept(node, sent.pop(0))
-            sent += new
-            more += new
-    return [m.dst for m in more]
+        s.propose(1, bytes(900))
+        s.deliver_all()
+    assert all([s[node].log.last == 2 for node in learners])
+    return s
 
 
 def test_a_learner_that_is_behind_catches_up_by_its_replies_alone() -> None:
-    node = far_ahead_of(4)
+    s = far_ahead_of(4)
 
-    follow_up(node, node.tick(0), 100)
+    s.tick(1)
+    s.deliver_all()
 
-    assert node.core.peers[4].match == node.log.last
+    assert s[4].terms == s[1].terms
 
 
 def test_a_learner_gets_a_snapshot_by_its_replies_alone() -> None:
-    node = far_ahead_of(4)
-    node.applied = node.applied[:2] + [(1, COMMAND, b"")] * (node.log.last - 2)  # to keep it small
-    node.compact(6000)
-    node.forget()
-    (beat,) = [m for m in node.tick(HEARTBEAT_MS * OTHERS_BEATS) if m.dst == 4]
-    node.hear(APPEND_REJECT, 4, node.core.term, ctx=beat.ctx)
+    s = settled(ram_bytes=0)
+    s.compact(1, 6000)
+    s.change(1, 4, "learner")
 
-    sent, held = [m for m in node.tick(0) if m.dst == 4], 0
-    while sent:
-        m = sent.pop(0)
-        held = m.offset + len(m.data)
-        sent += node.hear(SNAPSHOT_REPLY, 4, node.core.term, m.index, held, ctx=m.ctx)
+    for _ in range(4 * OTHERS_BEATS):
+        s.beat(1)
+        assert not s[4].log.coming  # It has nothing, or all of it.
 
-    assert held == 6000
+    assert s[4].store.snapshot.size == 6000
 
 
 def test_a_learner_that_is_level_gets_new_commits_only_at_ticks() -> None:
-    node = far_ahead_of(4)
-    follow_up(node, node.tick(0), 100)
-    node.core.propose(COMMAND, b"first")
-    node.replicate()
-    (sent,) = node.tick(0)
-    node.core.propose(COMMAND, b"second")
-    node.replicate()
+    s = with_learners(4)
+    s.propose(1, b"first")
+    s.deliver_all()
+    s.tick(1)
+    first = s.hold(1, 4)
+    s.propose(1, b"second")
+    s.deliver_all()
 
-    assert accept(node, sent) == []
+    s.release(first)
+    s.deliver_all()
+
+    assert s[4].written == ["first"]
 
 
 def test_learners_that_are_behind_take_turns_and_a_dead_one_takes_none() -> None:
     live = tuple(range(4, 6 + MAX_PACED))
-    node = far_ahead_of(20, *live)
-    sent: list[Message] = []
-    paced: set[int] = set()
+    s = far_ahead_of(20, *live)
+    s.crash(20)
+    paced = set()
 
     for _ in live:
-        sent += [m for m in node.tick(HEARTBEAT_MS) if m.dst in live]
-        node.replicate_to(2)
-        now = set(follow_up(node, sent, 2 * len(live)))
+        s.tick(1, HEARTBEAT_MS)
+        s.deliver(1)
+        s.deliver(dst=1)
+        now = {m.dst for m in s.wire if m.dst in live}
         assert len(now) <= MAX_PACED
         paced |= now
 
@@ -396,92 +340,96 @@ def test_learners_that_are_behind_take_turns_and_a_dead_one_takes_none() -> None
 
 
 def test_a_learner_that_is_behind_gets_a_heartbeat_as_soon_as_a_voter_would() -> None:
-    node = far_ahead_of(4)
-    node.tick(0)  # These appends are lost.
+    s = far_ahead_of(4)
+    s.tick(1)
+    s.lose()
 
-    assert [m.kind for m in node.tick(HEARTBEAT_MS) if m.dst == 4] == [APPEND]
+    s.tick(1, HEARTBEAT_MS)
+
+    assert [m.kind for m in s.hold(1, 4)] == [APPEND]
 
 
 def test_a_learner_that_returns_gets_heartbeats_from_its_first_reply_on() -> None:
-    node = far_ahead_of(4)
-    pass_checks(node, 6, 2, 3)
-    leading = node.core.leading
-    assert leading
-    node.hear(APPEND_REJECT, 4, node.core.term, 2, node.core.term, ctx=leading.last_round)
-    node.tick(0)  # The probe is lost.
+    s = far_ahead_of(4)
+    s.isolate(4)
+    s.beat(1, 6 * CHECK)
+    leader = s[1]
+    leader.hear(APPEND_REJECT, 4, 1, 2, 1, ctx=leader.core.leading.last_round)
+    leader.tick(0)  # The probe is lost.
 
-    assert [m.kind for m in node.tick(HEARTBEAT_MS) if m.dst == 4] == [APPEND]
+    s.tick(1, HEARTBEAT_MS)
+
+    assert [m.kind for m in s.hold(1, 4)] == [APPEND]
 
 
 # The dead
 
 
 def test_a_voter_unheard_of_for_long_loses_its_vote_while_a_majority_is_alive() -> None:
-    node = settled_leader(FIVE, remove_dead_ms=2000, least_voters=3)
-    pass_checks(node, 6, 2, 3, 4)
-    assert node.core.members.voters == FIVE  # not so long yet
+    s = settled(5, remove_dead_ms=2000, least_voters=3)
+    s.crash(5)
+    s.beat(1, 6 * CHECK)
+    assert s[1].voters == [1, 2, 3, 4, 5]  # not so long yet
 
-    pass_checks(node, 2, 2, 3, 4)
+    s.beat(1, 2 * CHECK)
 
-    assert node.core.members.voters == (1, 2, 3, 4)
-    assert node.core.members.role(5) == DEAD
-    assert node.core.commit == node.core.members_index
+    assert s[1].voters == [1, 2, 3, 4]
+    assert s[1].core.members.role(5) == DEAD
+    assert s[1].core.commit == s[1].core.members_index
 
 
 def test_the_dead_are_never_removed_below_what_the_user_wants() -> None:
-    node = settled_leader(FIVE, remove_dead_ms=1000, least_voters=4)
+    s = settled(5, remove_dead_ms=1000, least_voters=4)
+    s.crash(4, 5)
 
-    pass_checks(node, 20, 2, 3)
+    s.beat(1, 20 * CHECK)
 
-    assert node.core.members.voters in ((1, 2, 3, 4), (1, 2, 3, 5))
+    assert s[1].voters in ([1, 2, 3, 4], [1, 2, 3, 5])
 
 
 def test_the_dead_stay_voters_if_the_user_has_not_asked_for_their_removal() -> None:
-    node = settled_leader()
+    s = settled()
+    s.crash(3)
 
-    pass_checks(node, 50, 2)
+    s.beat(1, 50 * CHECK)
 
-    assert node.core.members.voters == THREE
+    assert s.leader().voters == [1, 2, 3]
 
 
 def test_no_majority_and_nobody_is_removed() -> None:
-    node = settled_leader(FIVE, remove_dead_ms=1000)
+    s = settled(5, remove_dead_ms=1000)
+    s.crash(3, 4, 5)
 
-    pass_checks(node, 20, 2)
+    s.beat(1, 20 * CHECK)
 
-    assert node.core.leading is None
-    assert node.core.members.voters == FIVE
-
-
-def dead_five() -> Member:
-    """A leader that has taken node 5 for dead."""
-    node = settled_leader(FIVE, remove_dead_ms=1000)
-    pass_checks(node, 8, 2, 3, 4)
-    assert node.core.members.role(5) == DEAD
-    return node
+    assert not s.leader() and s[1].voters == [1, 2, 3, 4, 5]
 
 
 def test_a_dead_member_that_is_heard_again_becomes_a_standby_and_then_a_voter() -> None:
-    node = dead_five()
-    while node.core.members.role(5) == DEAD:
-        pass_checks(node, 1, 2, 3, 4, 5)
-    assert node.core.members.role(5) == STANDBY
+    s = settled(5, remove_dead_ms=1000)
+    s.crash(5)
+    s.beat(1, 8 * CHECK)
+    roles = [s[1].core.members.role(5)]
 
-    pass_checks(node, 10, 2, 3, 4, 5)
+    s.restart(5)
+    for _ in range(12):
+        s.beat(1, CHECK)
+        roles.append(s[1].core.members.role(5))
 
-    assert node.core.members.voters == FIVE
+    assert [role for i, role in enumerate(roles) if role not in roles[:i]] == [DEAD, STANDBY, VOTER]
+    assert s[1].voters == [1, 2, 3, 4, 5]
 
 
 def test_a_new_leader_does_not_take_the_dead_for_alive() -> None:
     """It hasn't heard them, though nor has it been without a word of them for long."""
-    node = dead_five()
-    node.core.give_way()
-    node.lead()
-    node.replicate()
+    s = settled(5, remove_dead_ms=1000)
+    s.crash(5)
+    s.beat(1, 8 * CHECK)
+    s.elect(2)
 
-    pass_checks(node, 10, 2, 3, 4)
+    s.beat(2, 10 * CHECK)
 
-    assert node.core.members.role(5) == DEAD
+    assert s[2].core.members.role(5) == DEAD
 
 
 # A node that waits to be added
@@ -506,18 +454,13 @@ def test_a_node_without_founders_does_not_stand_nor_ask_anybody() -> None:
 
 
 def test_a_node_is_added_catches_up_and_votes() -> None:
-    group = group_of(3)
-    group.add(Member(4, ()))
-    leader = group.elect(1)
-    group.beat(1)
-    leader.core.change(leader.core.members.with_member(record(4, STANDBY)))
-    group.run(3000)
+    s = settled()
+    s.change(1, 4, "standby")
+    s.run(3000)
 
-    new = group.members[4]
-    assert new.core.members.voters == (1, 2, 3, 4)
-    assert (new.core.doubt, new.applied) == (0, leader.applied)
-    group.crash(1)
-    group.crash(2)
-    raises(AssertionError, group.win, 3)  # with two votes of four
-    group.restart(2)
-    group.elect(4)
+    assert s[4].voters == [1, 2, 3, 4]
+    assert (s[4].core.doubt, s[4].applied) == (0, s[1].applied)
+    s.crash(1, 2)
+    raises(AssertionError, s.win, 3)  # with two votes of four
+    s.restart(2)
+    s.elect(4)

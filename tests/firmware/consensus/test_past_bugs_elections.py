@@ -23,7 +23,7 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Member, group_of
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Group, Member
 from tests.support.portable.dice import Dice
 
 PORTABLE = True
@@ -153,7 +153,7 @@ def test_a_higher_term_on_a_node_that_may_not_vote_blocks_two_others() -> None:
 
 def test_a_pre_vote_of_an_ex_leader_that_is_always_refused() -> None:
     """hashicorp/raft#605: its followers still count it as the leader they have heard"""
-    group = group_of(3)
+    group = Group(3)
     group.elect(1)
     group.beat(1)
     group.restart(1)
@@ -181,7 +181,7 @@ def test_a_removed_node_with_a_high_term_that_disturbs_the_cluster() -> None:
             assert node.hear(kind, 9, 99, index=1, log_term=1, commit=1) == []
 
             assert before == (node.core.role, node.core.term, node.core.leader, node.core.commit)
-            assert node.terms()[0] == 1
+            assert node.terms[0] == 1
 
 
 def test_a_vote_that_is_erased_when_its_giver_steps_down() -> None:

@@ -1,9 +1,10 @@
 """Bugs that other projects had: the log, and what counts as committed."""
 
+from host_tools.scenarios.entries import entries
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.constants import LEADER
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, COMMAND, COMMIT, PRE_VOTE, VOTE
-from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Member, entries
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Member
 
 PORTABLE = True
 
@@ -38,13 +39,13 @@ def figure_8_c() -> Scenario:
     for data in (bytes(1100), bytes(1101)):
         group.propose(1, data)
         group.deliver_all()
-    assert [m.terms() for m in group.up()] == [[1, 2, 2, 2], [1, 2, 2, 2], [1], [1], [1]]
+    assert [m.terms for m in group.up()] == [[1, 2, 2, 2], [1, 2, 2, 2], [1], [1], [1]]
     group.crash(1)
     group.heal()
     group.win(5)
     group.isolate(5)
     group.deliver_all()
-    assert group.members[5].terms() == [1, 3]
+    assert group.members[5].terms == [1, 3]
     group.crash(5)
     group.heal()
     group.restart(1)
@@ -61,7 +62,7 @@ def test_entries_that_a_majority_has_and_a_later_leader_overwrites() -> None:
         group.deliver_one()
     group.cut.add((1, 3))  # it gets the first datagram of entries, and no more
     group.deliver_all()
-    assert third.terms() == [1, 2, 2]
+    assert third.terms == [1, 2, 2]
     assert leader.core.peers[2].match == 5
     assert leader.core.peers[3].match == 3
     assert leader.core.commit == 0  # though three of five have entry 3
@@ -73,7 +74,7 @@ def test_entries_that_a_majority_has_and_a_later_leader_overwrites() -> None:
     group.beat(5)
     group.beat(5)
 
-    assert winner.terms() == [1, 3, winner.core.term]
+    assert winner.terms == [1, 3, winner.core.term]
     for member in group.up():
         assert member.applied == winner.applied == group.properties.committed
         assert len(member.applied) == 3
@@ -127,7 +128,7 @@ def test_committed_entries_that_an_append_takes_away() -> None:
         (reply,) = node.hear(APPEND, 3, 2, index, log_term, entries=entries(index + 1, 2, 2, 2))
 
         assert (reply.kind, reply.index) == (APPEND_REPLY, 3)
-        assert node.terms() == [1, 1, 1, 1]
+        assert node.terms == [1, 1, 1, 1]
         assert node.core.commit == 3
 
 
@@ -154,7 +155,7 @@ def test_a_log_that_is_cut_behind_prev_and_not_at_the_conflict() -> None:
         (reply,) = node.hear(APPEND, 2, 1, index, 1 if index else 0, ctx=1, entries=more)
 
         assert (reply.kind, reply.index) == (APPEND_REPLY, index + len(more))
-        assert node.terms() == [1, 1, 1, 1]
+        assert node.terms == [1, 1, 1, 1]
     assert node.store.last == 4
 
 

@@ -1,6 +1,6 @@
 """Bugs that other projects had, or this one: members that come and go."""
 
-from host_tools.scenarios.entries import snapshot_of
+from host_tools.scenarios.entries import entries, snapshot_of
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.constants import HEARTBEAT_MS, LEADER, NOBODY
 from raft.consensus.core import Busy
@@ -26,12 +26,11 @@ from tests.firmware.consensus.nodes import (
     GRANTED,
     HIGH_MS,
     Member,
-    entries,
     frame,
-    group_of,
     letter,
     message,
     pieces,
+    settled,
     settled_leader,
 )
 from tests.support.portable.asserts import raises
@@ -42,43 +41,14 @@ THREE = (1, 2, 3)
 FOUR = (1, 2, 3, 4)
 
 
-def settled(count: int) -> Scenario:
-    """Node 1 leads so many, who all know what is committed."""
-    group = group_of(count)
-    group.elect(1)
-    group.beat(1)
-    return group
-
-
-def change(group: Scenario, leader: int, data: bytes) -> int:
-    """Let a leader change the members, and all of it arrive."""
-    index = group.members[leader].core.change(data)
-    group.work(leader)
-    group.deliver_all()
-    group.beat(leader)
-    return index
-
-
-def join(group: Scenario, node: int) -> Member:
-    """One more node, which waits to be added."""
-    group.add(Member(node, ()))
-    return group.members[node]
-
-
 def with_fifth_voter_on(group: Scenario) -> None:
     """Node 1 makes node 5 a voter, which only those two get to know."""
-    join(group, 5)
-    leader = group.members[1]
-    change(group, 1, leader.core.members.with_member(record(5, STANDBY)))
-    for _ in range(20):
-        group.beat(1)
-        if leader.core.peers[5].match == leader.log.last:
-            break
+    group.change(1, 5, "learner")
+    group.beat(1, 20)
     group.isolate(1, 5)
-    leader.core.change(leader.core.members.with_role(5, VOTER))
-    group.work(1)
-    group.deliver_all()
-    assert group.members[5].core.members.voters == (1, 2, 3, 4, 5)
+    group.change(1, 5, "voter")
+    group.beat(1)
+    assert group[5].voters == [1, 2, 3, 4, 5]
     group.restart(1)
 
 
@@ -95,7 +65,7 @@ def test_a_single_server_change_before_an_entry_of_the_current_term_is_committed
     group.isolate(4)
     group.deliver_all()  # its first entry, to node 3 alone
 
-    error = raises(Busy, second.core.change, second.core.members.without_member(1))
+    error = raises(Busy, group.change, 2, 1, "out")
     assert "under way" in str(error)
 
     # so it was not too much that the others elect node 1: nothing is lost
@@ -117,7 +87,8 @@ def test_once_that_entry_is_committed_the_change_is_safe() -> None:
     group.deliver_all()  # its first entry, to 3 and 4
     assert second.core.commit == second.log.last
     group.isolate(4)
-    change(group, 2, second.core.members.without_member(1))
+    group.change(2, 1, "out")
+    group.beat(2)
     assert second.core.commit == second.core.members_index  # by 2 and 3
 
     group.heal()
@@ -129,7 +100,8 @@ def test_a_removed_node_with_a_high_term_that_stands_is_told_that_it_is_out() ->
     """hashicorp/raft#524"""
     group = settled(3)
     group.isolate(3)
-    index = change(group, 1, founders((1, 2)).data)
+    index = group.change(1, 3, "out")
+    group.beat(1)
     removed = group.members[3]
     removed.store.append(True, 99, NOBODY, 0, ())
     group.restart(3)
@@ -155,15 +127,15 @@ def test_a_removed_node_with_a_high_term_that_stands_is_told_that_it_is_out() ->
 def test_a_node_that_is_out_and_added_again() -> None:
     group = settled(3)
     group.isolate(3)
-    index = change(group, 1, founders((1, 2)).data)
+    index = group.change(1, 3, "out")
+    group.beat(1)
     again = group.members[3]
     again.hear(OUT, 2, 1, index)
     assert again.core.is_out
 
     group.heal()
-    change(group, 1, group.members[1].core.members.with_member(record(3, STANDBY)))
-    for _ in range(20):
-        group.beat(1)
+    group.change(1, 3, "standby")
+    group.beat(1, 21)
 
     assert again.core.role_name() == "follower"
     assert group.members[1].core.members.voters == THREE
@@ -182,13 +154,13 @@ def test_a_late_word_that_a_node_is_out_when_it_has_been_added_again() -> None:
 
 def test_a_removed_node_that_never_had_a_vote_asks_when_it_hears_nobody() -> None:
     group = settled(3)
-    learner = join(group, 4)
-    change(group, 1, group.members[1].core.members.with_member(record(4, LEARNER)))
-    for _ in range(20):
-        group.beat(1)
+    group.change(1, 4, "learner")
+    group.beat(1, 21)
+    learner = group[4]
     assert learner.core.members.role(4) == LEARNER
     group.isolate(4)
-    change(group, 1, founders(THREE).data)
+    group.change(1, 4, "out")
+    group.beat(1)
     group.heal()
 
     for _ in range(10):
@@ -263,7 +235,7 @@ def test_a_leader_that_removes_itself_does_not_count_itself_and_hands_over() -> 
 def test_a_leader_that_removed_itself_is_gone_and_says_so() -> None:
     group = settled(3)
 
-    change(group, 1, founders((2, 3)).data)
+    group.change(1, 1, "out")
     for _ in range(60):
         group.tick(1, HEARTBEAT_MS)
         group.deliver_all()
@@ -311,8 +283,7 @@ def test_a_removed_leader_is_needed_until_its_removal_is_committed() -> None:
     group = settled(2)
     leader = group.members[1]
     group.isolate(1)
-    leader.core.change(founders((2,)).data)
-    group.work(1)
+    group.change(1, 1, "out")
     group.deliver_all()
     group.restart(1)  # nobody leads now
     group.heal()
@@ -333,8 +304,7 @@ def test_a_configuration_that_was_dropped_with_its_entry_still_counts() -> None:
     group = settled(3)
     leader = group.members[1]
     group.isolate(1)
-    leader.core.change(founders((1, 2)).data)
-    group.work(1)
+    group.change(1, 3, "out")
     assert leader.core.members.voters == (1, 2)
 
     group.elect(2)
@@ -378,7 +348,6 @@ def test_the_configuration_is_found_again_after_a_restart() -> None:
     # in the snapshot, when the entry is gone
     node.hear(APPEND, 1, 1, 3, 1, 4, entries=[(1, COMMAND, b"x")])
     node.compact()
-    node.forget()
     node.start()
     assert not node.log.store.reaches(2)
     assert (node.core.members.voters, node.core.members_index) == (FOUR, 3)
@@ -440,15 +409,11 @@ def test_a_configuration_behind_a_snapshot_that_comes_in_the_same_moment() -> No
 def test_a_voter_that_lacks_the_configuration_votes_for_a_candidate_it_does_not_know() -> None:
     """dissertation 4.1: or else a majority may be there and none of it can be elected"""
     group = settled(3)
-    new = join(group, 4)
-    leader = group.members[1]
-    change(group, 1, leader.core.members.with_member(record(4, STANDBY)))
-    for _ in range(3):
-        group.beat(1)
+    group.change(1, 4, "standby")
+    group.beat(1, 4)
     group.isolate(3)
-    for _ in range(20):
-        group.beat(1)
-    assert new.core.members.voters == FOUR
+    group.beat(1, 20)
+    assert group[4].core.members.voters == FOUR
     stranger = group.members[3]
     assert 4 not in stranger.core.members.voters
 

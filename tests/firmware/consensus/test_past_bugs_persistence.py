@@ -1,5 +1,6 @@
 """Bugs that other projects had: what has to be in flash, and when."""
 
+from host_tools.scenarios.entries import entries
 from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY
 from raft.storage.ring import StoreFull
 from raft.storage.sector import RECORD_BYTES
@@ -14,14 +15,7 @@ from raft.wire.messages import (
     VOTE_REPLY,
     Message,
 )
-from tests.firmware.consensus.nodes import (
-    GRANTED,
-    Member,
-    entries,
-    group_of,
-    letter,
-    settled_leader,
-)
+from tests.firmware.consensus.nodes import GRANTED, Group, Member, letter, settled_leader
 from tests.support.portable.asserts import raises
 from tests.support.portable.flash import PowerCut
 
@@ -78,7 +72,7 @@ def test_a_vote_or_a_term_that_is_answered_before_it_is_stored() -> None:
 
 def test_a_term_that_begins_again_after_a_restart_of_all() -> None:
     """PySyncObj#202"""
-    group = group_of(3)
+    group = Group(3)
     for node in (1, 2, 3):
         group.elect(node)
     terms = [member.core.term for member in group.up()]
@@ -93,7 +87,7 @@ def test_a_term_that_begins_again_after_a_restart_of_all() -> None:
 
 def test_a_commit_index_beyond_the_log_after_power_loss_that_blocks_the_start() -> None:
     """PySyncObj#197"""
-    group = group_of(3)
+    group = Group(3)
     leader = group.elect(1)
     for data in (b"a", b"b", b"c"):
         group.propose(1, data)
@@ -147,14 +141,14 @@ def test_an_entry_that_is_acknowledged_before_it_is_durable() -> None:
         lambda node: node.hear(APPEND, 2, 2, index=2, log_term=1, entries=more),
     ):
         assert sent == []
-        assert node.terms() == [1, 1, 2, 2, 2][: node.log.last]
+        assert node.terms == [1, 1, 2, 2, 2][: node.log.last]
         assert node.log.last >= 2
 
     node = Member(1, VOTERS, terms=(1, 1), term=2)
     (reply,) = node.hear(APPEND, 2, 2, index=2, log_term=1, entries=more)
     assert (reply.kind, reply.index) == (APPEND_REPLY, 5)
     node.start()
-    assert node.terms() == [1, 1, 2, 2, 2]
+    assert node.terms == [1, 1, 2, 2, 2]
 
 
 def test_a_leader_that_counts_its_own_entry_before_it_is_durable() -> None:
@@ -201,15 +195,15 @@ def test_a_fault_of_the_flash_while_conflicting_entries_are_replaced() -> None:
     ):
         assert sent == []
         assert (node.core.role, node.core.term) == (FOLLOWER, 2)
-        results.add(tuple(node.terms()))
+        results.add(tuple(node.terms))
         # the old log or the new one so far, never parts of both
-        assert node.terms() in ([1, 1, 1, 1], [1, 2], [1, 2, 2])
+        assert node.terms in ([1, 1, 1, 1], [1, 2], [1, 2, 2])
 
         (reply,) = node.hear(APPEND, 2, 2, 1, 1, entries=entries(2, 2, 2))
 
         assert (reply.kind, reply.index) == (APPEND_REPLY, 3)
         node.start()
-        assert node.terms() == [1, 2, 2]
+        assert node.terms == [1, 2, 2]
     assert results >= {(1, 1, 1, 1), (1, 2)}
 
 
@@ -222,7 +216,7 @@ def test_a_program_that_fails_while_conflicting_entries_are_replaced() -> None:
     assert (reply.kind, reply.index) == (APPEND_REPLY, 3)
     assert node.store.faults == 1
     node.start()
-    assert node.terms() == [1, 2, 2]
+    assert node.terms == [1, 2, 2]
 
     # when all programs fail, then nothing is answered, and what is found is the old log or a part
     node = Member(1, VOTERS, terms=(1, 1, 1, 1), term=2)
@@ -230,16 +224,16 @@ def test_a_program_that_fails_while_conflicting_entries_are_replaced() -> None:
     raises(StoreFull, node.hear, APPEND, 2, 2, 1, 1, 0, 0, entries(2, 2, 2))
     assert node.take() == []
     node.start()
-    assert node.terms() in ([1, 1, 1, 1], [1, 2])
+    assert node.terms in ([1, 1, 1, 1], [1, 2])
     (reply,) = node.hear(APPEND, 2, 2, 1, 1, entries=entries(2, 2, 2))
     assert (reply.kind, reply.index) == (APPEND_REPLY, 3)
     node.start()
-    assert node.terms() == [1, 2, 2]
+    assert node.terms == [1, 2, 2]
 
 
 def test_a_follower_whose_flash_has_lost_what_it_acknowledged_is_never_healed() -> None:
     """Its match index never falls, so the leader would ask for more than it has for ever."""
-    group = group_of(3)
+    group = Group(3)
     leader = group.elect(1)
     blank = group.members[3].flash.copy()
     for data in (b"a", b"b", b"c"):
@@ -264,7 +258,7 @@ def test_a_node_that_has_lost_entries_votes_again_before_it_has_them_back() -> N
     node.hear(APPEND, 2, 1, 3, 1, entries=entries(4, 1))
     node.flash.flip(0, bytes(node.flash.sector(0)).find(b"3.1"), 0)  # the data of entry 3
     node.start()
-    assert node.terms() == [1, 1]
+    assert node.terms == [1, 1]
     assert node.store.damage == 4
 
     assert node.stand() == []

@@ -3,7 +3,7 @@
 from raft.consensus.constants import HEARTBEAT_MS, LEADER
 from raft.consensus.core import NotLeader
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, READ_REPLY
-from tests.firmware.consensus.nodes import HIGH_MS, Member, group_of, settled_leader
+from tests.firmware.consensus.nodes import HIGH_MS, Member, settled, settled_leader
 from tests.support.portable.asserts import raises
 
 PORTABLE = True
@@ -14,25 +14,20 @@ FIVE = (1, 2, 3, 4, 5)
 
 def test_a_read_that_a_leader_answers_without_asking_the_others() -> None:
     """etcd#741"""
-    group = group_of(3)
-    old = group.elect(1)
-    group.beat(1)
-    group.isolate(1)
-    group.elect(2)
-    group.propose(2, b"new")
-    group.deliver_all()
-    assert old.core.role == LEADER  # it doesn't know yet
+    s = settled()
+    s.isolate(1)
+    s.elect(2)
+    s.write(2, "new")
+    s.deliver_all()
+    assert s[1].role == "leader"  # it doesn't know yet
 
-    old.core.read("stale")
-    for _ in range(4):
-        group.beat(1)
-    assert old.reads == []
+    read = s.read(1)
+    s.beat(1, 4)
+    assert read.result is None
 
-    group.heal()
-    for _ in range(4):
-        group.beat(1)
-    assert old.core.role != LEADER
-    assert old.reads == []
+    s.heal()
+    s.beat(1, 4)
+    assert s[1].role != "leader" and read.result is None
 
 
 def test_a_read_is_answered_after_a_round_of_messages_that_a_majority_has_answered() -> None:

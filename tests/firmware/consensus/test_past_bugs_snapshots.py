@@ -1,6 +1,6 @@
 """Bugs that other projects had: snapshots."""
 
-from host_tools.scenarios.entries import snapshot_of
+from host_tools.scenarios.entries import entries, snapshot_of
 from raft.consensus.constants import HEARTBEAT_MS, LEADER
 from raft.consensus.progress import REPLICATE
 from raft.state.sessions import OPEN, Sessions, command, entry
@@ -14,15 +14,7 @@ from raft.wire.messages import (
     SNAPSHOT,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.nodes import (
-    GRANTED,
-    Member,
-    entries,
-    far_behind,
-    group_of,
-    pass_term,
-    pieces,
-)
+from tests.firmware.consensus.nodes import GRANTED, Group, Member, far_behind, pass_term, pieces
 from tests.firmware.storage.model import read_snapshot
 from tests.support.portable.asserts import raises
 
@@ -55,8 +47,7 @@ def test_a_conflicting_entry_that_is_kept_at_the_snapshots_index() -> None:
         log = group.properties.committed[:last_common] + entries(
             last_common + 1, *[2] * conflicting
         )
-        group.add(Member(3, VOTERS))
-        group.members[3].store.append(True, 2, 3, 1, log)
+        group[3].replace_flash(log, 2, 3)
         behind = group.restart(3)
 
         sent = 0
@@ -107,8 +98,7 @@ def test_a_follower_that_falls_behind_while_it_is_sent_a_snapshot() -> None:
                 group.deliver_one()
         group.propose(1, b"more %d" % i)
         group.deliver_all()
-        leader.compact(3 * MAX_PIECE)
-        leader.forget()
+        group.compact(1, 3 * MAX_PIECE)
         assert behind.core.commit == 0
 
     for _ in range(4):
@@ -124,7 +114,6 @@ def test_a_doubled_append_from_the_start_that_appends_compacted_entries_again() 
     node.hear(APPEND, 2, 1, entries=first)
     node.hear(APPEND, 2, 1, 3, 1, commit=5, entries=entries(4, 1, 1))
     node.compact()
-    node.forget()
 
     for _ in range(2):
         for commit in (0, 3, 5):
@@ -180,7 +169,6 @@ def test_a_voter_that_has_compacted_what_it_reports_as_committed() -> None:
     voter = Member(2, FIVE, terms=(1,) * 5, term=1)
     voter.hear(APPEND, 3, 1, 5, 1, commit=5)
     voter.compact()
-    voter.forget()
     voter.start()
     leader.stand()
     leader.hear(PRE_VOTE_REPLY, 2, 2, GRANTED, commit=voter.core.commit)
@@ -219,7 +207,6 @@ def test_a_read_of_what_has_gone_into_a_snapshot_is_answered() -> None:
     node.core.propose(COMMAND, b"a")
     node.replicate()
     node.compact()
-    node.forget()
     raises(Compacted, node.log.entry, 1)
 
     node.core.read("a")
@@ -233,14 +220,13 @@ def test_a_read_of_what_has_gone_into_a_snapshot_is_answered() -> None:
 def test_a_snapshots_membership_that_overrides_the_real_one() -> None:
     """PySyncObj#133: the configuration that counts is the last one in the log"""
     # node 3 is removed after the snapshot was written, and node 2 has both
-    group = group_of(3)
+    group = Group(3)
     group.elect(1)
     group.beat(1)
     leader = group.members[1]
-    leader.compact(MAX_PIECE + 1)
+    leader.compact(MAX_PIECE + 1, keeps=True)
     data = read_snapshot(leader.store)
-    leader.core.change(leader.core.members.without_member(3))
-    group.work(1)
+    group.change(1, 3, "out")
     group.deliver_all()
     node = group.members[2]
     assert node.core.members.voters == (1, 2)
@@ -248,7 +234,7 @@ def test_a_snapshots_membership_that_overrides_the_real_one() -> None:
     for piece in pieces(data):  # it comes late
         node.hear(SNAPSHOT, 1, 1, 1, 1, piece=piece)
 
-    node.compact()
+    node.compact(keeps=True)
     for _ in range(2):
         assert node.core.members.voters == (1, 2)
         assert [m.dst for m in node.stand()] == [1]
@@ -256,10 +242,10 @@ def test_a_snapshots_membership_that_overrides_the_real_one() -> None:
 
 
 def test_a_snapshot_that_replaces_the_log_brings_its_membership() -> None:
-    old = group_of(3)
+    old = Group(3)
     old.elect(1)
     old.beat(1)
-    old.members[1].compact(MAX_PIECE + 1)
+    old.members[1].compact(MAX_PIECE + 1, keeps=True)
     node = Member(4, FIVE)
 
     for piece in pieces(read_snapshot(old.members[1].store)):

@@ -1,5 +1,6 @@
 """What the core hands to its driver, and in which order; what it refuses."""
 
+from host_tools.scenarios.entries import entries
 from raft.consensus.core import Busy, NotLeader, TooLong
 from raft.limits import UNCOMMITTED_BYTES
 from raft.state.sessions import command, entry
@@ -15,15 +16,7 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.nodes import (
-    GRANTED,
-    HIGH_MS,
-    Member,
-    entries,
-    group_of,
-    letter,
-    settled_leader,
-)
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Group, Member, letter, settled_leader
 from tests.support.portable.asserts import raises
 
 PORTABLE = True
@@ -153,7 +146,7 @@ def test_proposals_are_refused_while_too_many_bytes_wait_for_commit() -> None:
 
 
 def test_a_new_leader_does_not_count_its_predecessors_bytes() -> None:
-    group = group_of(3)
+    group = Group(3)
     group.elect(1)
     for _ in range(8):
         group.members[1].core.propose(COMMAND, bytes(1000))

@@ -20,9 +20,9 @@ from raft.wire.messages import (
     Message,
 )
 from tests.firmware.consensus.nodes import (
+    Group,
     Member,
     frame,
-    group_of,
     settled_leader,
 )
 from tests.support.portable.dice import Dice
@@ -35,7 +35,7 @@ LONG = bytes(1100)
 
 def settled_group(count: int = 3) -> Scenario:
     """Node 1 leads, all have all, and all know what is committed."""
-    group = group_of(count)
+    group = Group(count)
     group.elect(1)
     group.beat(1)
     return group
@@ -376,7 +376,7 @@ def test_logs_that_differ_by_50_entries_agree_after_few_rejections() -> None:
             group.deliver_one()
 
         leader, follower = group.up()
-        assert follower.terms() == leader.terms()
+        assert follower.terms == leader.terms
         assert leader.core.commit == leader.log.last
         assert rejections <= most, (leaders, followers, rejections)
 

@@ -1,5 +1,6 @@
 """Figure 2, state and rules for servers: all servers, followers, candidates, leaders."""
 
+from host_tools.scenarios.entries import entries
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.constants import (
     CANDIDATE,
@@ -22,14 +23,7 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.nodes import (
-    GRANTED,
-    HIGH_MS,
-    LOW_MS,
-    Member,
-    carried,
-    entries,
-)
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, LOW_MS, Member, carried
 
 PORTABLE = True
 
@@ -333,7 +327,7 @@ def test_leaders_step_back_until_the_logs_agree() -> None:
         group.beat(1)
         group.beat(1)
 
-        assert behind.terms() == [1, 1, 2, 4, 5], terms
+        assert behind.terms == [1, 1, 2, 4, 5], terms
         assert node.core.peers[2].match == 5
 
 

@@ -3,10 +3,11 @@
 Each by the scenario that it is about, and in a storm of random events.
 """
 
+from host_tools.scenarios.entries import entries
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.constants import CANDIDATE, LEADER
 from raft.wire.messages import APPEND, COMMAND, PRE_VOTE_REPLY, VOTE
-from tests.firmware.consensus.nodes import GRANTED, Member, entries, group_of
+from tests.firmware.consensus.nodes import GRANTED, Group, Member
 from tests.firmware.consensus.storm import Storm
 
 PORTABLE = True
@@ -46,14 +47,14 @@ def test_election_safety_in_a_storm() -> None:
 def test_leader_append_only_a_leader_never_drops_or_changes_what_it_has() -> None:
     leader = Member(1, (1, 2, 3), terms=(1, 2), term=2)
     leader.lead()
-    before = leader.terms()
+    before = leader.terms
 
     # what the network may bring: messages of now and then, of members and others
     for term in (1, 2, 3):
         for src in (2, 3, 4):
             leader.hear(APPEND, src, term, index=0, entries=entries(1, 1, 1, 1, 1))
 
-    assert leader.terms() == before
+    assert leader.terms == before
     assert leader.core.alarm is not None  # two leaders in one term are told
 
 
@@ -70,7 +71,7 @@ def test_leader_append_only_in_a_storm() -> None:
                 last[term] = member.log.last
                 before = terms.setdefault(term, [])
                 if member.log.last >= len(before) + 10:
-                    terms[term] = member.terms()
+                    terms[term] = member.terms
                     assert terms[term][: len(before)] == before
 
     storm.blow(STEPS, look)
@@ -105,11 +106,11 @@ def test_log_matching_an_append_that_does_not_fit_is_refused() -> None:
     node.hear(APPEND, 2, 4, index=3, log_term=3, entries=entries(4, 4))
     node.hear(APPEND, 2, 4, index=4, log_term=4, entries=entries(5, 4))
 
-    assert node.terms() == [1, 1, 2]
+    assert node.terms == [1, 1, 2]
 
 
 def test_leader_completeness_a_node_without_a_committed_entry_is_not_elected() -> None:
-    group = group_of(5)
+    group = Group(5)
     group.elect(1)
     group.isolate(4, 5)
     group.propose(1, b"a")

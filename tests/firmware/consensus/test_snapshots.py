@@ -1,6 +1,6 @@
 """Snapshots on their way to followers (section 7): over datagrams, across restarts."""
 
-from host_tools.scenarios.entries import snapshot_of
+from host_tools.scenarios.entries import entry, snapshot_of
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.consensus.progress import REPLICATE, WINDOW_BYTES
@@ -8,11 +8,9 @@ from raft.storage.sector import RECORD_BYTES
 from raft.wire.messages import APPEND, APPEND_REJECT, MAX_PIECE, SNAPSHOT, Message
 from tests.firmware.consensus.nodes import (
     HIGH_MS,
-    Member,
+    Group,
     carried,
-    entry,
     far_behind,
-    group_of,
     letter,
     offsets,
     pass_term,
@@ -30,7 +28,6 @@ if TYPE_CHECKING:
 
 PORTABLE = True
 
-VOTERS = (1, 2, 3)
 LAST = 11  # what the snapshots of `far_behind` stand for
 
 
@@ -98,8 +95,7 @@ def test_a_follower_that_is_too_far_behind_gets_the_snapshot_and_then_the_entrie
 
 def test_a_new_node_gets_all_it_lacks() -> None:
     group = far_behind()
-    group.add(Member(3, VOTERS))
-    new = group.restart(3)
+    new = group.wipe(3, knows=False)
 
     beats(group, 3)
 
@@ -119,14 +115,14 @@ def test_a_snapshot_of_any_length_arrives() -> None:
 
 
 def test_entries_that_have_left_the_ram_but_not_the_flash_are_sent_from_there() -> None:
-    group = group_of(3, ram_bytes=200)
+    group = Group(3, ram_bytes=200)
     leader = group.elect(1)
     group.beat(1)
     group.crash(3)
     for i in range(20):
         group.propose(1, b"command %d" % i)
         group.deliver_all()
-    leader.compact()
+    leader.compact(keeps=True)
     group.propose(1, b"behind the snapshot")
     group.deliver_all()
     behind = group.restart(3)
@@ -141,10 +137,7 @@ def test_entries_that_have_left_the_ram_but_not_the_flash_are_sent_from_there() 
 def test_a_follower_that_answers_entries_after_all_needs_no_snapshot() -> None:
     """It has them: the leader only didn't know."""
     group = half_sent()
-    blank = Member(3, VOTERS)
-    blank.store.append(True, 1, 1, 1, group.properties.committed)
-    group.add(blank)
-    group.restart(3)
+    group[3].replace_flash(group.properties.committed, 1, 1)
 
     sent = beats(group, 2)
 
@@ -277,7 +270,6 @@ def test_a_new_leader_with_another_snapshot_begins_with_it() -> None:
             group.beat(1)
             group.heal()
         group.members[2].compact(6 * MAX_PIECE, fill=9)
-        group.members[2].forget()
         group.crash(1)
         behind = group.members[3]
 
@@ -303,7 +295,6 @@ def test_a_newer_snapshot_takes_over() -> None:
     group.heal()
     leader = group.members[1]
     leader.compact(4 * MAX_PIECE, fill=9)
-    leader.forget()
 
     # the old one's pieces arrive among those of the new one
     for _ in range(6):
@@ -339,14 +330,11 @@ def test_a_follower_whose_log_ends_before_the_leaders_begins_is_not_asked_for_mo
     """One rejection says so, and not one for each entry that it lacks."""
     for terms in ((), (1,), (1,) * 5, (1, 2, 2, 2)):
         group = far_behind()
-        behind = Member(3, VOTERS, term=2)
         past = [
             group.properties.committed[i] if t == 1 else entry(i + 1, t)
             for i, t in enumerate(terms)
         ]
-        behind.store.append(True, 2, 0, 1, past)
-        behind.start()
-        group.add(behind)
+        group[3].replace_flash(past, 2)
         pass_term(group, 3)
         leader = group.win(2)
         group.restart(3)

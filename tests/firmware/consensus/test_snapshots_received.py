@@ -1,6 +1,6 @@
 """A follower alone that gets a snapshot: what it keeps, makes durable and answers (figure 13)."""
 
-from host_tools.scenarios.entries import snapshot_of
+from host_tools.scenarios.entries import entries, snapshot_of
 from raft.consensus.constants import FOLLOWER, LEADER
 from raft.storage.compaction import Compaction
 from raft.storage.sector import RECORD_BYTES
@@ -13,7 +13,7 @@ from raft.wire.messages import (
     SNAPSHOT,
     SNAPSHOT_REPLY,
 )
-from tests.firmware.consensus.nodes import Member, entries, letter, pieces, settled_leader
+from tests.firmware.consensus.nodes import Member, letter, pieces, settled_leader
 from tests.firmware.storage.model import read_snapshot
 from tests.support.portable.asserts import raises
 from tests.support.portable.flash import PowerCut

@@ -23,7 +23,6 @@ def sending_leader(size: int) -> Member:
     """Node 1, which leads and has a snapshot for node 2, which hasn't answered since."""
     node = settled_leader()
     node.compact(size)
-    node.forget()
     node.start()
     node.lead()
     node.replicate_to(3)

@@ -1,5 +1,6 @@
 """What a new leader does that knows less, or more, than its followers: each of the take-overs."""
 
+from host_tools.scenarios.entries import entries
 from host_tools.scenarios.scenario import Scenario
 from raft.consensus.constants import HEARTBEAT_MS, LEADER
 from raft.members import founders
@@ -13,7 +14,7 @@ from raft.wire.messages import (
     RESCUE,
     VOTE_REPLY,
 )
-from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Member, entries, group_of
+from tests.firmware.consensus.nodes import GRANTED, HIGH_MS, Group, Member
 
 PORTABLE = True
 
@@ -47,7 +48,7 @@ def tally(member: Member) -> dict[bytes, int]:
 
 def five_with_a_session() -> tuple[Scenario, int]:
     """Node 1 leads, and a client has opened a session."""
-    group = group_of(5)
+    group = Group(5)
     group.elect(1)
     session = group.propose(1, entry(0, OPEN))
     group.deliver_all()
@@ -110,7 +111,7 @@ def test_a_claim_of_commits_beyond_the_leaders_log_is_an_alarm_and_not_a_merge()
         assert node.core.alarm == (2, claimed)
         assert node.core.commit == 0
         assert node.core.peers[2].match == 0  # what else it says doesn't count either
-        assert node.terms() == [1, 1, 1, 2]
+        assert node.terms == [1, 1, 1, 2]
 
 
 def test_a_vote_that_claims_commits_beyond_the_candidates_log_is_an_alarm_too() -> None:
@@ -224,7 +225,7 @@ def test_what_has_no_session_is_not_rescued() -> None:
         assert group.wire[0].kind != RESCUE
         group.deliver_one()
 
-    assert group.members[1].terms() == group.members[3].terms() == [1, 1, 2]
+    assert group.members[1].terms == group.members[3].terms == [1, 1, 2]
 
 
 def test_a_leader_proposes_only_commands_of_sessions_that_are_handed_to_it() -> None:
@@ -253,7 +254,7 @@ def test_what_is_handed_to_a_node_that_does_not_lead_is_let_go() -> None:
 
 
 def test_more_uncommitted_entries_are_sent_and_commit_with_one_of_the_new_term() -> None:
-    group = group_of(3)
+    group = Group(3)
     group.elect(1)
     group.isolate(3)
     for data in (b"a", b"b"):
@@ -266,7 +267,7 @@ def test_more_uncommitted_entries_are_sent_and_commit_with_one_of_the_new_term()
 
     leader = group.elect(2)
 
-    assert leader.terms() == [1, 1, 1, 2]
+    assert leader.terms == [1, 1, 1, 2]
     assert leader.log.entry(4) == (2, NOOP, b"")
     assert leader.core.commit == 4
     assert [data for _, _, data in group.members[3].applied][1:] == [b"a", b"b", b""]
@@ -276,7 +277,7 @@ def test_more_uncommitted_entries_are_sent_and_commit_with_one_of_the_new_term()
 
 
 def test_more_committed_entries_are_sent_and_the_followers_apply_them() -> None:
-    group = group_of(3)
+    group = Group(3)
     group.elect(1)
     group.beat(1)
     group.isolate(3)
@@ -300,7 +301,7 @@ def test_more_committed_entries_are_sent_and_the_followers_apply_them() -> None:
 
 
 def test_an_old_leader_that_comes_back_is_led_by_the_new_one() -> None:
-    group = group_of(3)
+    group = Group(3)
     group.elect(1)
     group.isolate(1)
     group.propose(1, b"lost")

@@ -1,131 +1,98 @@
 """Leadership is handed over (dissertation 3.10): when asked for, and to whoever should lead."""
 
-from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS, LEADER
+from host_tools.scenarios.entries import entry
+from raft.consensus.constants import FOLLOWER, HEARTBEAT_MS
 from raft.consensus.core import Busy, HandingOver, Refused
 from raft.consensus.membership import STEADY
 from raft.members import LEARNER, VOTER, Members, record
-from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND, TRANSFER, VOTE, VOTE_REPLY, Message
-from tests.firmware.consensus.nodes import (
-    GRANTED,
-    HIGH_MS,
-    Member,
-    entry,
-    group_of,
-    settled_leader,
-)
+from raft.wire.messages import APPEND, TRANSFER, VOTE, VOTE_REPLY
+from tests.firmware.consensus.nodes import CHECK, GRANTED, Member, settled
 from tests.support.portable.asserts import raises
 
 PORTABLE = True
 
 THREE = (1, 2, 3)
-CHECK_MS = HIGH_MS  # between two checks of the quorum
 
 
-def told(sent: list[Message]) -> list[int]:
-    """Who of them is to stand."""
-    return [m.dst for m in sent if m.kind == TRANSFER]
-
-
-def beat(node: Member, *peers: int) -> list[Message]:
-    """Let a heartbeat's time go by, and these answer what they are sent; what that was."""
-    sent = node.tick(HEARTBEAT_MS)
-    for m in list(sent):
-        if m.dst in peers and m.kind == APPEND:
-            index = m.index + len(m.entries)
-            sent += node.hear(APPEND_REPLY, m.dst, node.core.term, index, ctx=m.ctx)
-    return sent
-
-
-def preferring(priorities: dict[int, int]) -> Member:
-    """Node 1 leads these, whose priorities are as given."""
-    node = settled_leader()
-    node.core.change(b"".join([record(n, VOTER, priorities[n]) for n in sorted(priorities)]))
-    node.replicate()
-    return node
+def told(s) -> list[int]:
+    """A heartbeat of node 1 goes round, but each TRANSFER is lost. Returns whom those were for."""
+    s.tick(1, HEARTBEAT_MS)
+    lost = []
+    while s.wire:
+        if s.wire[0].kind == TRANSFER:
+            lost.append(s.wire.pop(0).dst)
+        else:
+            s.deliver_one()
+    return lost
 
 
 def test_leadership_is_handed_over_within_a_round_of_messages() -> None:
-    group = group_of(3)
-    group.elect(1)
-    group.beat(1)
+    s = settled()
 
-    group.members[1].core.transfer(3)
-    group.work(1)
-    group.deliver_all()
+    s.transfer(1, 3)
+    s.deliver_all()
 
-    assert [group.members[n].core.role for n in THREE] == [FOLLOWER, FOLLOWER, LEADER]
-    assert group.members[3].core.term == 2
-    assert group.members[2].core.leader == group.members[1].core.leader == 3
+    assert [node.role for node in s.up()] == ["follower", "follower", "leader"]
+    assert s[3].term == 2 and s[2].core.leader == s[1].core.leader == 3
 
 
 def test_the_successor_is_told_to_stand_when_it_has_all_entries() -> None:
-    node = settled_leader()
-    index = node.core.propose(COMMAND, b"x")
-    node.core.transfer(2)
-    node.work()
-    sent = node.take()
-    assert told(sent) == []
-    node.hear(APPEND_REPLY, 3, 1, index=index, ctx=sent[0].ctx)
-    assert told(node.take()) == []
+    s = settled()
+    s.write(1, "x")
+    s.transfer(1, 2)
+    s.deliver(1)
+    s.deliver(3)
+    assert TRANSFER not in [m.kind for m in s.wire] and s[2].role == "follower"
 
-    assert told(node.hear(APPEND_REPLY, 2, 1, index=index, ctx=sent[0].ctx)) == [2]
+    s.deliver(2)
+
+    assert [m.dst for m in s.wire if m.kind == TRANSFER] == [2]
 
 
 def test_a_lost_word_to_stand_is_sent_again() -> None:
-    node = settled_leader()
-    node.core.transfer(2)
-    node.work()
-    assert told(node.take()) == [2]
+    s = settled()
+    s.transfer(1, 2)
+    assert [(m.kind, m.dst) for m in s.hold()] == [(TRANSFER, 2)]
 
     for _ in range(3):
-        assert told(beat(node, 2, 3)) == [2]
+        assert told(s) == [2]
 
 
 def test_proposals_and_changes_wait_while_leadership_is_handed_over() -> None:
-    node = settled_leader()
-    node.core.transfer(2)
+    s = settled()
+    s.transfer(1, 2)
 
-    raises(HandingOver, node.core.propose, COMMAND, b"x")
-    raises(Busy, node.core.change, node.core.members.with_member(record(4, LEARNER)))
-    raises(Busy, node.core.transfer, 3)
-    assert node.log.last == 1
+    raises(HandingOver, s.write, 1, "x")
+    raises(Busy, s.change, 1, 4, "learner")
+    raises(Busy, s.transfer, 1, 3)
+    assert s[1].log.last == 1
 
 
 def test_a_successor_that_is_not_elected_in_time_is_given_up() -> None:
-    node = settled_leader()
-    node.core.transfer(2)
+    s = settled()
+    s.transfer(1, 2)
 
-    for _ in range(HIGH_MS // HEARTBEAT_MS):
-        beat(node, 2, 3)
+    for _ in range(CHECK):
+        told(s)
 
-    assert (node.core.role, node.core.term) == (LEADER, 1)
-    assert told(beat(node, 2, 3)) == []
-    node.core.propose(COMMAND, b"x")
+    assert (s[1].role, s[1].term, told(s)) == ("leader", 1, [])
+    s.write(1, "x")
 
 
 def test_a_late_copy_of_the_word_to_stand_harms_nobody() -> None:
-    # given a group in which it has done its work, with one datagram doubled
-    group = group_of(3)
-    group.elect(1)
-    group.beat(1)
-    group.members[1].core.transfer(2)
-    group.work(1)
-    copies = [d for d in group.wire if d.kind == TRANSFER]
-    group.deliver_all()
-    assert group.members[2].core.role == LEADER
-    group.beat(2)
+    s = settled()
+    s.transfer(1, 2)
+    copy = s.hold(1, 2)
+    s.release(copy)
+    s.deliver_all()
 
-    # when the copy comes, to the leader and, after another election, to a follower
-    group.wire += copies
-    group.deliver_all()
-    assert (group.members[2].core.role, group.members[2].core.term) == (LEADER, 2)
-    group.elect(3)
-    group.beat(3)
-    group.wire += copies
-    group.deliver_all()
-
-    # then the leader leads on
-    assert (group.members[3].core.role, group.members[3].core.term) == (LEADER, 3)
+    for term, leader in (2, 2), (3, 3):  # It reaches the leader, and then a follower.
+        if s[leader].role != "leader":
+            s.elect(leader)
+        s.beat(leader)
+        s.release(copy)
+        s.deliver_all()
+        assert (s[leader].role, s[leader].term) == ("leader", term)
 
 
 def test_only_the_leader_of_its_term_tells_a_node_to_stand() -> None:
@@ -159,84 +126,89 @@ def test_who_hears_a_leader_votes_for_whom_that_leader_has_sent() -> None:
 
 
 def test_leadership_goes_only_to_a_voter_that_is_heard() -> None:
-    node = settled_leader()
-    node.core.change(node.core.members.with_member(record(4, LEARNER)))
-    node.replicate()
+    s = settled()
+    s.change(1, 4, "learner")
+    s.deliver_all()
     for wrong in (1, 4, 9):
-        assert "no other voter" in str(raises(Refused, node.core.transfer, wrong))
+        assert "no other voter" in str(raises(Refused, s[1].core.transfer, wrong))
 
-    for _ in range(3 * CHECK_MS // HEARTBEAT_MS):
-        beat(node, 2)
-    assert "isn't fit" in str(raises(Refused, node.core.transfer, 3))
-    node.core.transfer()
-    assert node.core.leading and node.core.leading.leadership_transfer.target == 2
+    s.crash(3)
+    s.beat(1, 3 * CHECK)
+    assert "isn't fit" in str(raises(Refused, s.transfer, 1, 3))
+    s[1].core.transfer()
+    assert s[1].core.leading.leadership_transfer.target == 2
 
 
 def test_a_single_node_has_nobody_to_hand_over_to() -> None:
-    raises(Refused, settled_leader((1,)).core.transfer)
+    raises(Refused, settled(1)[1].core.transfer)
 
 
 def test_reads_that_wait_are_asked_for_again_by_the_next_leader() -> None:
-    group = group_of(3)
-    old = group.elect(1)
-    group.beat(1)
-    old.core.read("a")
-    old.core.transfer(2)
-    group.work(1)
-    group.deliver_all()
-    group.beat(2)
-    for _ in range(3):
-        group.tick(1, HEARTBEAT_MS)
-        group.deliver_all()
-        group.beat(2)
+    s = settled()
+    read = s.read(1)
+    s.lose()
+    s.transfer(1, 2)
+    assert read.result is None
 
-    assert [token for token, _ in old.reads] == ["a"]
+    s.deliver_all()
+
+    assert s.leader() is s[2] and read.result == []
 
 
 def test_whoever_has_a_higher_priority_leads_as_soon_as_it_has_been_steady() -> None:
-    node = preferring({1: 1, 2: 0, 3: 9})
-    checks = 0
-    while not node.core.leading.leadership_transfer.target:  # type: ignore[union-attr]
-        for _ in range(CHECK_MS // HEARTBEAT_MS):
-            sent = beat(node, 2, 3)
-        checks += 1
-        assert checks < 3 * STEADY
+    s = settled()
+    s.change(1, 3, "voter", priority=9)
+    s.beat(1, (STEADY - 1) * CHECK)
+    assert s.leader() is s[1]
 
-    assert told(sent + beat(node, 2, 3))[0] == 3
-    assert checks >= STEADY
+    s.beat(1, 2 * CHECK)
+
+    assert s.leader() is s[3]
 
 
 def test_an_overfull_node_is_not_preferred() -> None:
-    node = preferring({1: 1, 2: 0, 3: 9})
-    node.core.leading.peers[3].is_overfull = True
+    s = settled()
+    s.change(1, 3, "voter", priority=9)
+    s[1].core.peers[3].is_overfull = True
 
-    for _ in range(3 * STEADY * CHECK_MS // HEARTBEAT_MS):
-        assert told(beat(node, 2, 3)) == []
+    s.beat(1, 3 * STEADY * CHECK)
+
+    assert s.properties.leaders == {1: 1}
 
 
 def test_one_that_comes_and_goes_is_not_preferred() -> None:
-    node = preferring({1: 1, 2: 0, 3: 9})
+    s = settled()
+    s.change(1, 3, "voter", priority=9)
 
     for _ in range(4):
-        for peers in ((2, 3), (2,)):
-            for _ in range(STEADY // 2 * CHECK_MS // HEARTBEAT_MS):
-                assert told(beat(node, *peers)) == []
+        s.beat(1, STEADY // 2 * CHECK)
+        s.isolate(3)
+        s.beat(1, STEADY // 2 * CHECK)
+        s.heal()
+
+    assert s.properties.leaders == {1: 1}
 
 
 def test_the_one_with_the_highest_priority_keeps_leading() -> None:
     """no ping-pong: who is preferred isn't asked to hand over to the one before"""
-    node = preferring({1: 9, 2: 9, 3: 5})
+    s = settled()
+    for nodes, priority in ((1, 2), 9), (3, 5):
+        s.change(1, nodes, "voter", priority)
+        s.deliver_all()
 
-    for _ in range(3 * STEADY * CHECK_MS // HEARTBEAT_MS):
-        assert told(beat(node, 2, 3)) == []
+    s.beat(1, 3 * STEADY * CHECK)
+
+    assert s.properties.leaders == {1: 1}
 
 
 def test_a_successor_is_not_tried_again_at_once() -> None:
-    node = preferring({1: 1, 2: 0, 3: 9})
+    s = settled()
+    s.change(1, 3, "voter", priority=9)
+    leading = s[1].core.leading
     tries = 0
-    for _ in range(3 * (STEADY + 2) * CHECK_MS // HEARTBEAT_MS):
-        before = node.core.leading.leadership_transfer.target  # type: ignore[union-attr]
-        beat(node, 2, 3)
-        tries += node.core.leading.leadership_transfer.target > before  # type: ignore[union-attr]
+    for _ in range(3 * (STEADY + 2) * CHECK):
+        before = leading.leadership_transfer.target
+        told(s)
+        tries += leading.leadership_transfer.target > before
 
     assert 1 <= tries <= 3

@@ -19,8 +19,8 @@ from raft.wire.messages import APPEND_REPLY, COMMAND
 from tests.firmware.consensus.nodes import (
     HIGH_MS,
     LOW_MS,
+    Group,
     Member,
-    group_of,
     settled_leader,
 )
 from tests.support.portable.asserts import raises
@@ -178,7 +178,7 @@ def test_what_is_no_order_is_none() -> None:
 
 
 def test_a_transfer_goes_to_whom_it_names() -> None:
-    group = group_of(3)
+    group = Group(3)
     group.elect(1)
     group.beat(1)
 
@@ -192,7 +192,7 @@ def test_a_transfer_goes_to_whom_it_names() -> None:
 
 
 def test_two_survivors_of_five_go_on() -> None:
-    group = group_of(5)
+    group = Group(5)
     group.elect(1)
     group.propose(1, b"a")
     group.deliver_all()
@@ -221,7 +221,7 @@ def test_two_survivors_of_five_go_on() -> None:
 
 
 def test_a_leader_that_is_removed_leads_that_to_its_end_and_is_out() -> None:
-    group = group_of(3)
+    group = Group(3)
     group.elect(1)
     group.beat(1)
     leader = group.members[1]

@@ -1,11 +1,12 @@
 """Commands and reads that a node's own program asks for: by messages that every version knows."""
 
+from host_tools.scenarios.entries import entries
 from raft import requests
 from raft.consensus.constants import HEARTBEAT_MS
 from raft.state.sessions import OPEN, command, entry, restamped
 from raft.wire import messages
 from raft.wire.messages import APPEND, COMMAND, RESCUE
-from tests.firmware.consensus.nodes import Member, entries, settled_leader
+from tests.firmware.consensus.nodes import Member, settled_leader
 from tests.support.portable.failing_node import (
     Told,
     close,

@@ -76,8 +76,8 @@ def test_each_vote_and_a_commit_under_a_later_term_get_a_line():
 
 def test_a_handover_is_told_as_one():
     s = Scenario(3)
-    s.elect(1).core.transfer(2)
-    s.work(1)
+    s.elect(1)
+    s.transfer(1, 2)
     s.deliver_all()
 
     assert "Node 2 stands for election in term 2 as node 1 hands over" in "".join(lines(s))
@@ -110,7 +110,7 @@ def test_a_long_run_keeps_its_end(monkeypatch):
 
 @pytest.mark.parametrize("scene", scenes.SCENES.values())
 def test_each_caption_ends_with_an_assertion_on_the_nodes(scene):
-    steps = [ast.unparse(one) for one in ast.parse(inspect.getsource(scene)).body[0].body]
+    steps = [ast.unparse(one) for one in ast.parse(inspect.getsource(scene)).body[0].body[1:-1]]
     ends = [i - 1 for i, step in enumerate(steps) if step.startswith("s.say(")]
 
     assert ends[0] == -1 and all(steps[i].startswith("assert ") for i in ends)
