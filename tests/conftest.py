@@ -29,7 +29,10 @@ LONGEST_FILES = (
     "tests/product/test_product.py",
 )
 # Failures of the paper's rules are reported first, since the others mostly follow from them.
-PAPER = "lost_entries", "request_vote", "append_entries", "rules_for_servers", "safety"
+PAPER = (
+    "lost_entries", "lost_entries_of_members", "lost_entries_of_snapshots", "stale_reads",
+    "request_vote", "append_entries", "rules_for_servers", "safety",
+)  # fmt: skip
 IMPORTED = pytest.StashKey[set[str]]()  # the product's modules that collection has imported
 
 # Each of these has downloads, and a target in the Makefile.

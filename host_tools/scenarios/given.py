@@ -2,13 +2,13 @@
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Sequence
+    from typing import Mapping, Sequence
 
 MAX_ENTRIES = 1000  # of one log
 MAX_TERM = 1_000_000
 
 
-def check_logs(logs: "dict[int, Sequence[int]]") -> None:
+def check_logs(logs: "Mapping[int, Sequence[int]]") -> None:
     """Raises ValueError for logs that no run of Raft can leave."""
     if not isinstance(logs, dict):
         raise ValueError("logs is a dict of each node's terms, such as {1: [1, 1, 2]}")

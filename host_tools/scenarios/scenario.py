@@ -13,7 +13,7 @@ from raft.refusals import Refused
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Callable, Sequence, TypeVar
+    from typing import Callable, Mapping, Sequence, TypeVar
 
     from raft.consensus.rpc import Message
 
@@ -40,7 +40,7 @@ class Scenario:
 
     def __init__(
         self, nodes: "int | list[Server]" = 3, core: "type[Raft]" = Raft, seed: int = 1,
-        logs: "dict[int, Sequence[int]] | None" = None, **options: int,
+        logs: "Mapping[int, Sequence[int]] | None" = None, **options: int,
     ) -> None:  # fmt: skip
         for name in options:
             if name not in OPTIONS:
@@ -67,7 +67,7 @@ class Scenario:
     def new_server(self, node: int, founders: "tuple[int, ...]") -> Server:
         return Server(node, founders, self._draw, self._core, **self._options)
 
-    def _give(self, logs: "dict[int, Sequence[int]]") -> None:
+    def _give(self, logs: "Mapping[int, Sequence[int]]") -> None:
         """All nodes start in the newest term of any log, so that no term gets a second leader."""
         check_logs(logs)
         terms: dict[int, list[int]] = {node: [] for node in self.members}

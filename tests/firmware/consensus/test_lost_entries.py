@@ -5,7 +5,13 @@ import pytest
 from host_tools.scenarios import Scenario, Violation
 from host_tools.scenarios.scenes.stage import FILLER
 from raft.consensus.raft import Raft
-from tests.cluster.mutants.named import mistake
+from tests.firmware.consensus.rules import (
+    LOST,
+    campaign,
+    core_without,
+    known_to_the_leader_alone,
+    led_by_1,
+)
 
 
 class LogsNotCompared(Raft):
@@ -22,20 +28,6 @@ class OwnVoteIsEnough(Raft):
 class VoteNotRestored(Raft):
     def __init__(self, node, founders, log, term, vote, *rest, **options):
         super().__init__(node, founders, log, term, 0, *rest, **options)
-
-
-def led_by_1(core, nodes=3):
-    s = Scenario(nodes, core)
-    s.elect(1)
-    return s
-
-
-def campaign(s, node):
-    """Its first attempt may only teach it the term."""
-    for _ in range(2):
-        if not s[node].core.leading:
-            s.timeout(node)
-            s.deliver_all()
 
 
 def a_vote_needs_an_up_to_date_log(core):
@@ -128,13 +120,6 @@ def figure_8_an_earlier_terms_entry_is_not_committed_by_counting(core):
     s.restart(5)
     campaign(s, 5)
     return s
-
-
-def known_to_the_leader_alone(s, node, other):
-    s.write(node, "x=1")
-    s.deliver(node, other)
-    s.deliver(other, node)
-    s.lose(node)
 
 
 def a_new_leader_keeps_its_uncommitted_entries(core):
@@ -234,8 +219,8 @@ def test_rule(scenario):
 
 
 @pytest.mark.parametrize("scenario", RULES)
-def test_without_the_rule_the_write_is_lost(scenario):
-    core = RULES[scenario]
+def test_without_the_rule_the_write_is_lost(scenario, monkeypatch):
+    core = core_without(RULES[scenario], monkeypatch)
 
-    with pytest.raises(Violation, match=r"lacks entry ., 'x=1', which was committed"):
-        scenario(mistake(core).core if isinstance(core, str) else core)
+    with pytest.raises(Violation, match=LOST):
+        scenario(core)

@@ -127,6 +127,14 @@ def test_the_manual_shows_a_tested_scenario_and_each_point_has_a_scene_and_a_tes
     assert tests.count(re.search(r"def test_a_split_vote\(\)[^`]*", page)[0]) == 1
 
 
+def test_the_manuals_scenario_without_a_rule_passes():
+    page = (MANUAL_FOLDER / "raft.md").read_text("utf-8")
+    names = {}
+    exec(re.search(r"```python\n(import pytest.*?)```", page, re.S)[1], names)
+
+    names["test_a_leader_needs_the_committed_entries"]()
+
+
 def test_the_readmes_scenario_passes_and_tells_the_story_beside_it():
     page = (FIRMWARE.parent / "README.md").read_text("utf-8")
     source, story = re.findall(r"```\w+\n(.*?)```", page, re.S)
