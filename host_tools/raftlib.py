@@ -16,7 +16,7 @@ from board.ota import excuses
 from raft import interpreter, limits, loader, members, requests, version
 from raft.app.data import shared
 from raft.app.daytime import clock, spelling, timetable
-from raft.app.job_control import control
+from raft.app.job_control import control, job_state
 from raft.app.locks import hold_format, overruns
 from raft.app.locks import holds as hold_review
 from raft.app.schedules import decision, history, interval, leads, ledger
@@ -83,6 +83,7 @@ __all__ = [
     "interval",
     "job_keys",
     "job_problems",
+    "job_state",
     "kv",
     "leads",
     "ledger",

@@ -181,6 +181,8 @@ class JobState(TypedDict):
     problem: str
     paused_s: int | None
     overrun_pin: int | None
+    resumes: bool
+    skips_utc: int | None
 
 class JobControl:
     """Reads and controls a schedule, or pauses an exclusive job, from any board."""

@@ -58,6 +58,7 @@ ON_DEMAND = (
     "raft.app.data.opening raft.app.data.preview raft.app.data.session "
     "raft.app.daytime.readings raft.app.daytime.sntp_query raft.app.daytime.spelling "
     "raft.app.job_control.commands raft.app.job_control.control raft.app.job_control.controller "
+    "raft.app.job_control.job_state "
     "raft.app.locks.backoff raft.app.locks.holds raft.app.locks.overruns "
     "raft.app.schedules.declare raft.app.schedules.detour raft.app.schedules.due "
     "raft.app.schedules.history raft.app.schedules.holder "

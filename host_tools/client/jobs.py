@@ -25,6 +25,8 @@ from host_tools.raftlib import (
     history,
     hold_format,
     hold_review,
+    job_keys,
+    job_state,
     kv,
     messages,
     overruns,
@@ -104,8 +106,16 @@ def overrun_pin(holds: list[int] | None) -> int | None:
     return overruns.stopping_pin(holds[hold_format.OWNER_S]) if holds else None
 
 
+def with_skipped_time(client: Client, job: Job) -> Job:
+    if not job.next_utc:
+        return job
+    memory = client.get(job_keys.MEMORY_PREFIX + job.name.encode())
+    return replace(job, skips_utc=job_state.skipped_utc(memory, job.next_utc))
+
+
 def _completed(client: Client, job: Job, seen: Statuses) -> Job:
-    """With what its holds, its lock and its history say."""
+    """With what its memory, its holds, its lock and its history say."""
+    job = with_skipped_time(client, job)
     if holds := holds_of(client, job.name):
         job = replace(job, lock_paused_s=schedules.pause_left_s(lock_paused_s(client, holds)))
         job = replace(job, overrun_counts_s=schedules.overrun_counts_s(holds))

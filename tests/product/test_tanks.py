@@ -130,7 +130,9 @@ def test_raftctl_names_the_overruns_that_have_stopped_a_schedule():
         with pytest.raises(Refused, match="stopped after two overruns"):
             client.run_job(tank.job)
         assert client.job_history(tank.job)[0].reason == "two overruns have stopped the job"
-        assert "Two overruns of pin 26" in jobs_command._unpause(client, tank.job)[1]
+        assert jobs_command._unpause(client, tank.job)[1] == (
+            f"The stop of {tank.job} has ended. Two overruns of pin 26 had caused it."
+        )
 
 
 @pytest.mark.slow

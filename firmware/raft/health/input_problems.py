@@ -1,4 +1,4 @@
-"""What is wrong with the apps' tasks, their readings and the time of day. A part of verdict.py."""
+"""What is wrong with the apps' tasks, store, readings and time of day. A part of verdict.py."""
 
 PHRASES = {
     "failing": "keeps failing",
@@ -6,13 +6,18 @@ PHRASES = {
     "no_value": "has no current value",
     "no_sensor": "has no sensor that has delivered a sample yet",
     "no_time": "is unknown",
+    "full": "is full or nearly full",
 }
+FULL_BYTES = 1024  # A store with less room refuses a value of the largest size.
 START_MS = 60000  # in which a board that has started may lack an input that the others have
 
 
-def input_problems(sound: list, is_time_named: bool) -> list:
-    """sound: (name, summary) of each board without a fault."""
-    return [(who, what, PHRASES[what]) for who, what in _app_problems(sound, is_time_named)]
+def input_problems(sound: list, is_time_named: bool, store: "list | tuple") -> list:
+    """sound: (name, summary) of each board without a fault. store: see `judge`."""
+    problems = _app_problems(sound, is_time_named)
+    if store and store[1] - store[0] < min(FULL_BYTES, store[1] // 8):
+        problems.append(("the store", "full"))
+    return [(who, what, PHRASES[what]) for who, what in problems]
 
 
 def _app_problems(sound: list, is_time_named: bool) -> list:

@@ -44,9 +44,6 @@ class Summary:
         self.fault, self.leader = fault, leader
 
 
-UNREACHABLE = Summary("unreachable")
-
-
 def next_request(status: "Mapping") -> bytes:
     """The payload that requests the next page of that status; empty if it has all."""
     return status["more"].to_bytes(3, "little") if "more" in status else b""
@@ -86,8 +83,9 @@ def _fault(status: "Mapping") -> str:
 
 def summary(status: "Mapping") -> Summary:
     one = Summary(_fault(status), status.get("leader", 0))
-    if status.get("app") in ("failed", "waiting"):
-        one.app_fault = "app_" + status["app"]
+    app = status.get("app")
+    if app in ("failed", "waiting"):
+        one.app_fault = "app_" + app
     elif "left_out" in status:
         one.app_fault = "updating" if status.get("cause") == "update" else "disabled"
     guarded = [output[1] for output in status.get("outputs", ())]
@@ -96,9 +94,12 @@ def summary(status: "Mapping") -> Summary:
         (name, job[0], bool(job[2]), len(job) > 3, name not in locks, guarded.count(name))
         for name, job in status.get("jobs", {}).items()
     ]
-    one.troubles, one.failing = status.get("troubles", ()), status.get("failing", ())
-    one.misfits, one.doubted = status.get("settings", ())[1:], status.get("doubted", ())[:2]
-    one.uptime_ms, one.checksum = status.get("uptime_ms", 0), status.get("checksum", ())
+    one.troubles = status.get("troubles", ())
+    one.failing = status.get("failing", ())
+    one.misfits = status.get("settings", ())[1:]
+    one.doubted = status.get("doubted", ())[:2]
+    one.uptime_ms = status.get("uptime_ms", 0)
+    one.checksum = status.get("checksum", ())
     one.sensors = sorted(status.get("sensors", {}).items())
     if "calm_ms" in status:
         one.calm_ms = status["calm_ms"]
@@ -116,7 +117,7 @@ def summary(status: "Mapping") -> Summary:
     else:
         one.no_values = status.get("unshown")
     if status.get("foreign_heard"):
-        one.refused = status.get("foreign", ())
+        one.refused = status["foreign"]
     if "clock" in status:
         one.has_time = bool(status["clock"])
     if MAY_ADD_MACHINE and "machines" in status:

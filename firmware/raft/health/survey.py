@@ -59,6 +59,7 @@ async def survey(node) -> dict:
         statuses = await _all_statuses(node, pending)
         requests.require_running(node)
     summaries, busy, standings, terms, known, last = {}, {}, {}, {0: (0, 0)}, (False, -1), 0
+    store = ()  # by the node with the longest log
     for member in pending:
         if not SMALL_HEAP and not node.supervisor:
             status = statuses.get(member)
@@ -68,7 +69,8 @@ async def survey(node) -> dict:
             busy[member] = status
         elif status:
             summaries[member] = summary(status)
-            last = max(last, status["last"])
+            if status["last"] >= last:
+                last, store = status["last"], status.get("state", ())
             standings[member] = standing(status)
             terms[member] = status["term"], member * (status["role"] == "leader")
             if (bool(status["leader"]), status["members"]["index"]) > known:
@@ -94,7 +96,8 @@ async def survey(node) -> dict:
     await _take_turn()
     from raft.health.verdict import judge
 
-    return judge(members, leader, last, summaries, runs, clients, () if clients else [node.id])
+    listed = () if clients else [node.id]
+    return judge(members, leader, last, summaries, runs, clients, listed, store)
 
 
 async def _take_turn() -> None:

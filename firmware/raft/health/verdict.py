@@ -24,6 +24,7 @@ The thresholds, some of which each board applies as it makes its status:
   it. An update that fails on its first board reaches no other, and leaves the cluster healthy.
 - If only some boards lack a reading or the time of day, they are named from a minute after their
   start.
+- The store is `full` if less than 1 KB is free, and less than an eighth of it.
 - A run is `late` after 90 s; one that waits for its pump gets `late_s` more.
 - A job is `unstable` if its lock was lost or has changed hands five times within a few minutes,
   other than by turns, and for up to five minutes more. A board can't tell whether a loss and the
@@ -42,7 +43,7 @@ The thresholds, some of which each board applies as it makes its status:
   with the same outputs is added only once, because it may be a polling loop.
 """
 
-from raft.health.summaries import UNREACHABLE
+from raft.health.summaries import Summary
 from raft.interpreter import MAY_ADD_MACHINE
 from raft.limits import LAST_INDEX
 
@@ -62,19 +63,21 @@ def member_ids(members) -> list:
     )
 
 
-def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=()) -> dict:
+def judge(
+    members, leader: int, last: int, summaries, runs, clients=(), listed=(), store=()
+) -> dict:
     """The verdict: `healthy`, `spare`, `problems` and `text`.
 
     leader: 0 if none has replied. last: the log's last index. summaries: by id, of the boards that
     have replied. runs: (result, problem) of each schedule's record; None if the leader hasn't
     served that read. clients: the ids of the client boards that should have replied. listed: the
-    ids of the nodes that should be members.
+    ids of the nodes that should be members. store: its used bytes and its limit, if known.
     """
     voters, ids = members["voters"], member_ids(members)
     boards = []  # (name, fault, summary)
     voting = fit = 0
     for board in ids + list(clients):
-        one = summaries.get(board, UNREACHABLE)
+        one = summaries.get(board) or Summary("unreachable")
         fault = one.fault or ("lagging" if leader and not one.leader else "")
         if board in voters:
             voting += fault not in ("unreachable", "damaged", "empty", "foreign")
@@ -97,7 +100,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
     has_unseen = any([one.fault in ("busy", "incomplete") for one in everyone])
     problems = _with_jobs(problems, lacks, everyone, runs, has_unseen)
     types = [problem[1] for problem in problems]
-    problems += _of_inputs(sound, "time" in types)
+    problems += _of_inputs(sound, "time" in types, store)
     able, work = _fewest_able(everyone, sound)
     spare = None if has_unseen else max(0, min(fit - needed, able - 1))
     verdict = _verdict(spare, problems, _restarts(summaries) if "unstable" in types else "")
@@ -121,10 +124,10 @@ def _with_jobs(problems: list, lacks: list, everyone: list, runs: dict, has_unse
     return with_job_problems(problems, lacks, everyone, runs, has_unseen)
 
 
-def _of_inputs(sound: list, is_time_named: bool) -> list:
+def _of_inputs(sound: list, is_time_named: bool, store: "list | tuple") -> list:
     from raft.health.input_problems import input_problems
 
-    return input_problems(sound, is_time_named)
+    return input_problems(sound, is_time_named, store)
 
 
 def _fewest_able(everyone: list, sound: list) -> tuple:

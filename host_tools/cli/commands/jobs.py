@@ -29,6 +29,7 @@ ABOUT_JOBS = (
     *problems.TABLE["job"], *problems.TABLE["reading"], *problems.TABLE["sensor"],
     "app_failed", "incomplete", "failing", "ended", "misfit", "no_time", "clock",
 )  # fmt: skip
+TOO_SOON = "since that would follow the last run too soon"
 UNITS_S = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
 PART = r"(\d{1,9}(?:\.\d+)?) ?(s|min|m|h|d|w) ?"
 
@@ -161,7 +162,9 @@ def _unpause(client: Client, name: str) -> Report:
     was_paused = client.unpause_job(name)
     sentence = f"The pause of {name} has ended." if was_paused else f"{name} wasn't paused."
     if (pin := overrun_pin(holds)) is not None:
-        sentence += f" Two overruns of pin {pin} had stopped it."
+        sentence = f"The stop of {name} has ended. Two overruns of pin {pin} had caused it."
+        if schedules.held_s(holds_of(client, name)):
+            sentence += " Its app has paused it, and another --unpause ends that."
     if had_overrun:
         sentence += " Its overrun no longer counts."
     return {"name": name, "was_paused": was_paused}, sentence
@@ -179,6 +182,9 @@ def _list(client: Client, as_json: bool) -> None:
         for job in found:
             if f"job {job.name}" not in named:  # The verdict's `overrun` says all about it.
                 _print_notes(job, bool(client.busy_nodes), stops.get(job.name, ""))
+            if job.skips_utc and not job.problem:
+                when = time_of_day.shown(client.cluster, job.skips_utc)
+                click.echo(_safe(f"job {job.name}: it skips {when}, {TOO_SOON}"))
     elif not client.busy_nodes:
         click.echo("No board reports a job: see node.schedule() and node.exclusive().", err=True)
     for trouble in health.troubles(surveyed):

@@ -61,6 +61,7 @@ class Job:
     last_min_age_s: int | None = None  # see `Run`
     is_interrupted: bool = False  # `result` is RUNNING, but `last_board` doesn't report the run
     overrun_counts_s: int = 0  # for which a first overrun of `max_on_s` still counts, to an hour
+    skips_utc: int | None = None  # a time before `next_utc` that would follow the last run too soon
 
     @property
     def shown_result(self) -> str | None:

@@ -121,7 +121,8 @@ def _store(survey: Survey) -> Iterator[Trouble]:
         # The memory plan accepts any records that leave this much.
         if not (are_records_most and usage.ram - usage.in_ram(usage.flash) >= OWNER_BYTES):
             remedy = f"a full store refuses new keys and longer values; {remedy}"
-            yield Trouble("cluster", what, remedy)
+            is_full = ("the store", "full") in survey.verdict.problems
+            yield Trouble("the store" if is_full else "cluster", what, remedy, "full" * is_full)
     for node, room in [(n, one.capacity) for n, one in survey.nodes.items() if one.is_overfull]:
         what = f"it was handed more than its {size(room)} of keys and values, and applies nothing"
         remedy = REMEDIES["overfull"]

@@ -25,6 +25,7 @@ TABLE = {
         "last_index": "start a new log with `raftctl export`, `erase` of every board, `up` and "
         "`import` (`raftctl manual members backup-and-restore`)",
     },
+    "store": {"full": "it refuses new keys and longer values, so delete some (`raftctl keys`)"},
     "board": {
         "unreachable": "check its power and its network, or `raftctl replace` it",
         "busy": f"if that lasts, {HEAP_REMEDY}",

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import asdict, dataclass
 
 from host_tools.client.reports import schedules
-from host_tools.client.reports.overview import foreign_of, leader_of, members_of, rightful
+from host_tools.client.reports.overview import foreign_of, fullest, leader_of, members_of, rightful
 from host_tools.client.reports.status import AnyStatuses, Members, Statuses, parsed
 from host_tools.client.transport.busy import detailed, newest
 from host_tools.config.cluster import Cluster
@@ -58,7 +58,9 @@ def judge(
         summaries.setdefault(node, summary_rules.Summary(fault, status.leader))
     last = max((status.last_index for status in rightful(whole).values()), default=0)
     members = asdict(members_among(whole, short, listed))
-    found = rules.judge(members, leader, last, summaries, runs, expected, voters if nodes else ())
+    store = (newest := fullest(whole)) and newest.store or ()
+    voters = voters if nodes else ()
+    found = rules.judge(members, leader, last, summaries, runs, expected, voters, store)
     found["text"] = UNPRINTABLE.sub("\ufffd", found["text"])
     return Verdict(**found)
 

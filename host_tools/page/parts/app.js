@@ -5,7 +5,7 @@ import { boardLine } from "./boards.js";
 import { at, setChildren, setText } from "./dom.js";
 import { JobCard } from "./jobs.js";
 import { isOutage, labelOf, refusalText } from "./phrases.js";
-import { readingLine } from "./readings.js";
+import { readingLine, updatedReadings } from "./readings.js";
 import { noteReports, reportedBoards } from "./reports.js";
 import { SettingRow } from "./settings.js";
 import { Verdict } from "./verdict.js";
@@ -22,7 +22,7 @@ import { duration, setZone } from "./words.js";
  * @property {boolean} isCurrent whether the stored values have just been read through a leader
  * @property {number} readAt when they last were
  * @typedef {{ isSchedule: boolean, state: any, at: number }} Job state: the last known; at: its time
- * @typedef {Pick<App, "change" | "history">} Actions
+ * @typedef {Pick<App, "change" | "history" | "skips">} Actions
  */
 
 const CURRENT_S = 5; // GRACE_S of ops/page.py
@@ -77,6 +77,7 @@ export class App {
     this.refusal = "";
     this.hasFailed = false;
     this.polledAt = 0;
+    this.draw();
     at("main").hidden = !isOn;
   }
 
@@ -128,7 +129,7 @@ export class App {
       this.settings.set(key, row);
       row.take(value, knownAt);
     }
-    if (this.wasCurrent || rowsOf(rows, "reading").length) this.readings = rowsOf(rows, "reading");
+    this.readings = updatedReadings(this.readings, rowsOf(rows, "reading"), this.wasCurrent);
   }
 
   draw() {
@@ -189,6 +190,11 @@ export class App {
     this.sentAt = Date.now();
     this.polledAt = 0;
     return rows[0] ?? ["unknown"];
+  }
+
+  /** What the jobs' cards say of times that they leave out. @returns {string[]} */
+  skips() {
+    return [...this.cards.values()].map((card) => card.skip.textContent).filter(Boolean);
   }
 
   /** The runs of a schedule; null if they can't be read now. @param {string} name */

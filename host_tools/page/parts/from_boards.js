@@ -3,7 +3,7 @@
 import { App, isCurrentState, Refusal, rowsOf } from "./app.js";
 import { at, button, setText } from "./dom.js";
 import { proofKey, signed } from "./proof.js";
-import { noteReports } from "./reports.js";
+import { forgetReports, noteReports } from "./reports.js";
 import { ASKING, NO_ANSWER } from "./words.js";
 
 /**
@@ -209,6 +209,10 @@ function setKey(key) {
 function signIn(given, key = "") {
   setKey(key);
   password = given;
+  for (const peer of [serving, ...peers.values()].filter((one) => one.refusal)) {
+    forgetReports(peer.refusal ?? "");
+    Object.assign(peer, { row: undefined, refusal: "", dueAt: 0 });
+  }
   at("sign-in").hidden = !(leave.hidden = !(given || key));
   app.show(!leave.hidden);
 }

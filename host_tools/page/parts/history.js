@@ -2,10 +2,11 @@
 
 import { button, element, setChildren, setText } from "./dom.js";
 import { reasonText } from "./phrases.js";
-import { capitalized, duration, moment } from "./words.js";
+import { capitalized, duration, moment, steadied } from "./words.js";
 
 const SHOWN_RUNS = 3; // as in page.css
 const HISTORY_MS = 60000;
+const AGE_ERROR_S = 12; // Ages are counted by a lock's renewals, at most 10 s apart.
 const HISTORY_TRIES = 4; // the history is written a moment after the state, if at all
 /** @type {Record<string, string>} By result, or by the phase of a run that has none yet */
 const RESULTS = {
@@ -27,7 +28,6 @@ export class RunHistory {
     this.more.hidden = true;
     /** @type {any[]} */
     this.runs = [];
-    this.start = { number: 0, ms: NaN }; // of the latest run that a board has reported
     this.seen = "";
     this.tries = this.readAt = this.stateAt = 0;
     this.isReading = false;
@@ -44,7 +44,7 @@ export class RunHistory {
     const runs = await this.actions.history(this.name);
     this.isReading = false;
     if (!runs) return;
-    const [last] = this.runs = runs;
+    const [last] = this.runs = runs.map((run, i) => this.dated(run, run.number ?? -(runs[i + 1]?.number ?? 0)));
     const isCurrent = last?.result === state.result && (last.number ?? state.runs) === state.runs;
     // Without a time of day, runs have no age while the lock is free between two turns.
     const isDated = last?.utc || (last?.min_age_s ?? last?.age_s) !== null;
@@ -52,8 +52,21 @@ export class RunHistory {
     this.readAt = Date.now();
   }
 
+  /**
+   * With `startMs`, or else `latestMs`, before which it has started. An outage takes away the ages,
+   * but not a start that the page has learned before.
+   * @param {any} run @param {number} id the same in each reply
+   */
+  dated(run, id) {
+    const known = this.runs.find((one) => one.id === id), now = Date.now();
+    const latestMs = now - 1000 * (run.min_age_s ?? NaN), countedMs = now - 1000 * (run.age_s ?? NaN);
+    const keptMs = known?.startMs > latestMs + 1000 * AGE_ERROR_S ? NaN : known?.startMs;
+    const startMs = 1000 * run.utc || steadied(keptMs, countedMs, AGE_ERROR_S) || keptMs;
+    return { ...run, id, startMs, latestMs: steadied(known?.latestMs, latestMs, AGE_ERROR_S, Infinity) };
+  }
+
   /** @param {any} state the last known @param {import("./runs.js").RunWatch} watch */
-  draw(state, { phase, board, startMs }) {
+  draw(state, { phase, board, isNew }) {
     const runs = this.runs.map((run) => ({ ...run }));
     const { runs: number = 0, result } = state ?? {};
     if (result && result !== "missed") {
@@ -61,28 +74,27 @@ export class RunHistory {
       if (number > (newest?.number ?? 0)) runs.unshift({ number, result, board: state.board });
       else if (newest?.number === number && newest.result === "running") Object.assign(newest, { result, board: state.board });
     }
-    const isOpen = runs[0]?.result === "running" || phase === "stopping";
-    if (phase && isOpen) runs[0] = { ...runs[0], result: phase, board };
+    const isOpen = runs[0]?.result === "running" || !isNew && runs[0]?.board;
+    if (phase && isOpen) runs[0] = { ...runs[0], result: phase, board, seconds: null, reason: "" };
     else if (phase && phase !== "checking") runs.unshift({ result: phase, board });
-    const isNew = runs[0]?.number && runs[0].number !== this.start.number;
-    if (isNew && phase === "running" && startMs) this.start = { number: runs[0].number, ms: startMs };
     setChildren(this.list, runs.map((run, i) => {
       if (run.result === "running" && (i || !phase)) run.result = i ? "unknown" : "unseen";
-      return this.item(run, run.number === this.start.number ? this.start.ms : i ? NaN : startMs);
+      return this.item(run);
     }));
     this.more.hidden = runs.length <= SHOWN_RUNS;
   }
 
-  /** @param {any} run @param {number} reportedMs its start by its board, or NaN */
-  item(run, reportedMs) {
-    const ms = 1000 * run.utc || this.readAt - 1000 * (run.age_s ?? NaN) || reportedMs;
-    const minS = (run.min_age_s ?? NaN) + (Date.now() - this.readAt) / 1000;
-    const when = ms ? capitalized(moment(ms)) : minS >= 1 ? `At least ${duration(minS)} ago` : "Time unknown";
+  /** A board's report can't date a run, since the board may have resumed it. @param {any} run */
+  item(run) {
+    const minS = (Date.now() - run.latestMs) / 1000, undated = run.result === "running" ? "Now" : "Time unknown";
+    const when = run.startMs ? capitalized(moment(run.startMs)) : minS >= 1 ? `At least ${duration(minS)} ago` : undated;
     const what = [
       run.count > 1 ? `${run.count} runs missed` : RESULTS[run.result] ?? run.result,
       typeof run.seconds === "number" && run.result !== "skipped" ? `after ${duration(run.seconds)}` : "",
       run.board ? `on board ${run.board}` : "",
     ].filter(Boolean).join(" ");
-    return element("li", run.result, element("b", "", when), `: ${what}`, element("p", "weak", reasonText(run.reason ?? "")));
+    const line = element("li", run.result, element("b", "", when), `: ${what}`, element("p", "weak", reasonText(run.reason ?? "")));
+    line.dataset.run = run.number ?? "";
+    return line;
   }
 }

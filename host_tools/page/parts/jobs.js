@@ -5,7 +5,7 @@ import { RunHistory } from "./history.js";
 import { Outcome } from "./outcome.js";
 import { labelOf, reasonText } from "./phrases.js";
 import { RunWatch } from "./runs.js";
-import { ASKING, capitalized, duration, moment } from "./words.js";
+import { ASKING, capitalized, duration, moment, steadied } from "./words.js";
 
 /**
  * @typedef {import("./reports.js").Board} Board
@@ -20,8 +20,11 @@ const PROBLEMS = {
   setting: "It is stopped by a setting that isn't allowed.",
   overdue: "Its run takes longer than planned.",
   waiting: "A run waits for its output or a reading.",
-  paused: "Its runs are skipped, because what it shares with other jobs is paused.",
+  paused: "Its runs are skipped, because what it shares with other jobs is paused or stopped.",
 };
+const DUE_ERROR_S = 3; // of a board's countdown, which has whole seconds and takes time to arrive
+const PAUSE_ERROR_S = 65; // The boards count a pause down once a minute.
+const MAY_START = "The job may start by itself at any moment. Cut its power before you work on it.";
 
 export class JobCard {
   /** @param {string} name @param {import("./app.js").Actions} actions */
@@ -36,8 +39,10 @@ export class JobCard {
     this.state = null;
     /** @type {Board[]} */
     this.boards = [];
+    this.dueMs = this.pauseEndMs = NaN;
     this.badge = element("span", "pill");
     this.next = element("p", "next");
+    this.skip = element("p", "skip");
     this.problem = element("p", "bad");
     this.activity = element("p", "activity");
     this.run = button("Run now", () => {
@@ -47,20 +52,20 @@ export class JobCard {
       this.outcome.send(["run", name, ""], until("A run is requested."), until("The requested run hasn't started."));
     }, "main");
     this.stop = button("Stop", () => change("stop", (reply, isRead) => this.stopText(reply[1], isRead)), "main");
-    this.unpause = button("End the pause", () =>
-      change("unpause", (_, isRead) => isRead && this.state?.paused_s !== 0 ? "" : "The pause is over."));
+    this.unpause = button("End the pause", () => isStopped(this.state)
+      ? change("unpause", (_, isRead) => isRead && isStopped(this.state) ? "" : "The stop is over.")
+      : change("unpause", (_, isRead) => isRead && this.state?.paused_s !== 0 ? "" : "The pause is over."));
     const length = element("select", "", ...PAUSES.map(([text, value]) => new Option(text, value)));
     length.setAttribute("aria-label", `How long to pause ${labelOf(name)}`);
-    const pause = button("Pause", () => change("pause",
-      (_, isRead) => isRead && this.state?.paused_s === 0 ? "" : "The pause is saved.", length.value.replace("end", "")));
-    const buttons = element("div", "row buttons", this.run, this.stop, this.unpause,
-      element("div", "row", pause, length));
+    const pause = button("Pause", () => change("pause", (_, isRead) => this.pauseText(isRead), length.value.replace("end", "")));
+    this.pause = element("div", "row", pause, length);
+    const buttons = element("div", "row buttons", this.run, this.stop, this.unpause, this.pause);
     this.root = element("article", "card job", element("div", "row", element("h3", "", labelOf(name)), this.badge),
-      this.activity, this.next, this.problem, buttons, this.outcome.root, this.history.list, this.history.more);
+      this.activity, this.next, this.skip, this.problem, buttons, this.outcome.root, this.history.list, this.history.more);
   }
 
   /**
-   * Stop and Pause are always enabled, because a run may have started since the last reply.
+   * Stop and Pause stay in an outage, because a run may have started since the last reply.
    * @param {import("./app.js").Job} job @param {Picture} picture
    */
   draw(job, picture) {
@@ -73,11 +78,10 @@ export class JobCard {
     const reason = picture.isCurrent && reporting.map((board) => board.jobs.get(this.name)?.[2]).find(Boolean);
     const isRunning = phase === "running" || phase === "stopping";
     const isPaused = !!job.state && job.state.paused_s !== 0;
-    const isStopped = typeof job.state?.overrun_pin === "number";
     setText(this.badge, this.badgeText(state, isSchedule, holder));
     this.badge.className = `pill ${isRunning ? "on" : phase}`;
-    setText(this.unpause, isStopped ? "End the stop" : "End the pause");
-    setText(this.problem, state && isStopped
+    setText(this.unpause, isStopped(job.state) ? "End the stop" : "End the pause");
+    setText(this.problem, isStopped(state)
       ? `Pin ${state.overrun_pin} was on for longer than its safety limit, twice within seven days.`
       : [PROBLEMS[state?.problem], reason && capitalized(reasonText(reason))].filter(Boolean).join(" "));
     setText(this.activity, this.activityText(isSchedule, holder));
@@ -85,9 +89,14 @@ export class JobCard {
     this.run.disabled = !!phase || !!state && isPaused;
     this.stop.classList.toggle("main", !!phase);
     this.unpause.hidden = !isPaused;
+    this.pause.hidden = isStopped(state);
     const dueMs = (holder?.at ?? NaN) + 1000 * (holder?.jobs.get(this.name)?.[3] ?? NaN);
-    if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, job.at, dueMs));
-    else if (isPaused) setText(this.next, `When last known, it was ${isStopped ? "stopped" : "paused"}.`);
+    this.dueMs = steadied(this.dueMs, dueMs, DUE_ERROR_S);
+    this.pauseEndMs = steadied(this.pauseEndMs, job.at + 1000 * (state?.paused_s || NaN), DUE_ERROR_S, PAUSE_ERROR_S);
+    setText(this.skip, skipText(state));
+    if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, this.pauseEndMs, this.dueMs));
+    else if (isPaused) setText(this.next, `When last known, it was ${isStopped(job.state) ? "stopped" : "paused"}.`);
+    else if (!picture.isCurrent && !isRunning && !this.isLock()) setText(this.next, MAY_START);
     else if (isSchedule) setText(this.next, "The next run's time isn't known.");
     else if (holder || this.isFree()) setText(this.next, "");
     else if (picture.boards.some((board) => board.role === ASKING)) setText(this.next, "Still asking the boards…");
@@ -113,7 +122,7 @@ export class JobCard {
     const { phase, board } = this.watch;
     if (phase === "running" || phase === "stopping") return `${phase} on board ${board}`;
     if (phase) return { interrupted: phase, checking: "checking…", unseen: "unknown" }[phase];
-    if (typeof state?.overrun_pin === "number") return "stopped";
+    if (isStopped(state)) return "stopped";
     if (state && state.paused_s !== 0) return "paused";
     if (state && isSchedule) return state.result === "stopped" ? "run stopped" : "idle";
     if (holder && !isSchedule) return "waiting";
@@ -134,15 +143,23 @@ export class JobCard {
     return seconds >= 1 ? `${duration(seconds)} left, unless more steps follow.` : "";
   }
 
+  /** An interrupted run may go on, unless its record rules that out. */
   interruptionText() {
+    const isCut = this.state?.resumes === false && !this.watch.isNew;
     const { boards, watch } = this, isGone = boards.some((one) => one.id === watch.board && one.isGone);
     const cause = `Board ${watch.board} ${isGone ? "doesn't answer" : "no longer runs it"}.`;
     const working = boards.filter((one) => one.isFresh && one.leader);
     const isReady = working.some((one) => ["waiting", "running"].includes(one.jobs.get(this.name)?.[0]));
+    if (isCut) return `${cause} The run won't be continued.`;
     if (isReady) return `${cause} ${isGone ? "Another" : "A"} board takes over.`;
-    if (working.length) return `${cause} No board that this page can read is ready to take over.`;
-    const mayGoOn = 2 * boards.filter((one) => !one.isFresh).length > boards.length;
-    return `${cause} The run has stopped${mayGoOn ? ", unless the silent boards still reach each other" : ""}.`;
+    if (working.length) return `${cause} No board that this page can read is ready to take over. The run may go on once one is.`;
+    return `${cause} The run goes on by itself when enough boards are in touch again, unless it is too late by then.`;
+  }
+
+  /** A stopped job takes no pause. @param {boolean} isRead whether the state is later than the reply */
+  pauseText(isRead) {
+    if (isStopped(this.state)) return "It is stopped already, so no pause is saved.";
+    return isRead && this.state?.paused_s === 0 ? "" : "The pause is saved.";
   }
 
   /** @param {string|undefined} ended the run, by the reply @param {boolean} isRead whether the state is later than that */
@@ -156,12 +173,21 @@ export class JobCard {
   }
 }
 
-/** @param {any} state @param {number} at when it was read @param {number} dueMs by the holder, or NaN */
-function nextRun(state, at, dueMs) {
-  if (typeof state.overrun_pin === "number") return "Stopped until you end that. First check what should switch it off.";
+/** Whether overruns have stopped the job. @param {any} state */
+const isStopped = (state) => typeof state?.overrun_pin === "number";
+
+/** Why a daily schedule leaves out a time that is still to come. @param {any} state null unless it is current */
+function skipText(state) {
+  const ms = 1000 * state?.skips_utc;
+  return ms > Date.now() && !state.problem ? `The run of ${moment(ms)} is skipped, since it would follow the last run too soon.` : "";
+}
+
+/** @param {any} state @param {number} pauseEndMs @param {number} dueMs by the holder, or NaN */
+function nextRun(state, pauseEndMs, dueMs) {
+  if (isStopped(state)) return "Stopped until you end that. First check what should switch it off.";
   if (state.paused_s === null) return "Paused until you end that.";
-  if (state.paused_s) return `Paused until ${moment(at + 1000 * state.paused_s)}.`;
-  if (state.problem === "paused") return "No run starts until the pause has ended.";
+  if (state.paused_s) return `Paused until ${moment(pauseEndMs)}.`;
+  if (state.problem === "paused") return "No run starts until that has ended.";
   const ms = 1000 * state.next_utc || dueMs;
   if (Number.isNaN(ms) || state.problem === "setting") return "The next run's time isn't known.";
   const left = (ms - Date.now()) / 1000;

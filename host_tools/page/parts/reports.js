@@ -36,6 +36,11 @@ export function noteReports(rows, at, isRelayed = false) {
   }
 }
 
+/** @param {string} role of the boards whose rows no longer count */
+export function forgetReports(role) {
+  for (const [key, [row]] of latest) if (row[2] === role) latest.delete(key);
+}
+
 /** By id. @param {Map<number, boolean>} isHeard by the verdict: whether the cluster hears each board */
 export function reportedBoards(isHeard) {
   const rank = (/** @type {Board} */ board) => board.isFresh ? 0 : board.isFaulty ? 1 : board.isReport ? 2 : 3;

@@ -19,7 +19,7 @@ export class RunWatch {
     this.board = 0; // on which a run was going on, by the latest record or report
     this.boardAt = this.differsAt = 0; // the time of that; since when record and report differ
     this.difference = "";
-    this.startMs = NaN; // of the run on that board, while the board reports it
+    this.isNew = false; // the state doesn't have the run that was reported
     this.isInDoubt = false; // record and report differ, and haven't both been read again
   }
 
@@ -36,7 +36,9 @@ export class RunWatch {
     const runner = (isSchedule ? hasRun : !isWaiting) ? holder : undefined;
     if (at > this.boardAt) [this.board, this.boardAt] = [isRecorded ? state.board : 0, at];
     if (runner) [this.board, this.boardAt] = [runner.id, runner.at];
-    this.startMs = (runner?.at ?? NaN) - 1000 * (runS ?? NaN);
+    // A board's report may outlast the record's end of that run, which was on the same board.
+    const isEnded = runner?.id === state?.board && (runner?.at ?? NaN) - 1000 * runS < at;
+    this.isNew = !isRecorded && !isEnded;
 
     const board = boards.find(({ id }) => id === this.board);
     const isGone = !!board?.isGone && boards.some((one) => one.isFresh);

@@ -48,7 +48,9 @@ export class SettingRow {
       const value = type === "switch" ? `${control.checked}` : control.value;
       // Some keypads have only a decimal comma. Before three digits it could mean thousands.
       const text = type === "number" ? value.replace(/,(\d\d?)$/, ".$1") : value;
-      const [result, reason] = await outcome.send(["set", name, text], () => "Saved.");
+      // On a phone, the card of the job that a new time affects is out of sight.
+      const skips = actions.skips(), saved = () => ["Saved.", ...actions.skips().filter((one) => !skips.includes(one))].join(" ");
+      const [result, reason] = await outcome.send(["set", name, text], saved);
       if (result === "committed") this.take(isTyped ? text : text === "true", Date.now());
       // Only a value that isn't allowed stays, so that the owner can correct it.
       if (!isTyped || control.value === value && !isBadValue(reason)) this.setEdited(false);

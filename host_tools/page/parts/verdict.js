@@ -4,6 +4,7 @@ import { at, setText } from "./dom.js";
 import { verdictText } from "./phrases.js";
 
 const HEALTHY_S = 30, UNHEALTHY_S = 10; // between two verdicts
+const OVERDUE_MS = 10000; // after a board's last report, by which the next request has failed if it is dead
 
 export class Verdict {
   constructor() {
@@ -48,7 +49,8 @@ export class Verdict {
     const gone = boards.filter((board) => board.isGone).map(({ id }) => id);
     const answering = boards.filter((board) => board.isFresh).map(({ id }) => id);
     let [text, type] = ["Checking whether all is well…", "old"];
-    if (hasReply && this.isCurrent && (isCurrent || !this.health.healthy)) {
+    const isAnyLate = boards.some((board) => board.isReport && !board.isFresh && Date.now() - board.at < OVERDUE_MS);
+    if (hasReply && this.isCurrent && (isCurrent && !isAnyLate || !this.health.healthy)) {
       [text, type] = [verdictText(this.health.text, labels, answering), this.health.healthy ? "good" : "bad"];
     } else if (gone.length && !boards.some((board) => board.isReport)) [text, type] = ["No board answers.", "bad"];
     else if (gone.length) [text, type] = [gone.map((id) => `Board ${id} doesn't answer.`).join(" "), "bad"];

@@ -46,6 +46,14 @@ export function moment(ms) {
   return `${day} ${date.toLocaleTimeString([], { hour: "numeric", minute: "2-digit", timeZoneName })}`;
 }
 
+/**
+ * A moment that is computed from a countdown or an age differs a little with each reply. So the first
+ * estimate stands until one contradicts it. NaN is no estimate.
+ * @param {number} keptMs @param {number} ms the latest @param {number} earlyS @param {number} lateS by which that may be off
+ */
+export const steadied = (keptMs, ms, earlyS, lateS = earlyS) =>
+  ms >= keptMs - 1000 * earlyS && ms <= keptMs + 1000 * lateS ? keptMs : ms;
+
 /** @param {string} text */
 export const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 

@@ -6,6 +6,7 @@ A survey can take seconds while boards fail, so its `state` has no rows of board
 
 import dataclasses
 import json
+import threading
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -13,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted, settings
-from host_tools.client.jobs import can_stop_waiting_run
+from host_tools.client.jobs import can_stop_waiting_run, with_skipped_time
 from host_tools.client.reports import schedules
 from host_tools.client.reports.status import Status, Statuses, parsed
 from host_tools.ops.diagnosis import survey
@@ -39,23 +40,21 @@ class Owner:
         self._advice = advice
         self._file = cluster_file
         self._levels = levels
-        self._reader = Client(cluster_file, READ_S)
-        self._poller = Client(cluster_file, STATUS_S)
+        # By action. A client's own wait for other threads would count against its short timeout.
+        timeouts = {"state": READ_S, "history": READ_S, "boards": STATUS_S}
+        self._clients = {action: Client(cluster_file, s) for action, s in timeouts.items()}
+        self._turns = {action: threading.Lock() for action in timeouts}
         self._settings: list[Row] = []  # of the last reply
-        self._readings: list[Row] = []
 
     def close(self) -> None:
-        self._reader.close()
-        self._poller.close()
+        for client in self._clients.values():
+            client.close()
 
     def reply(self, action: str, name: str, value: str) -> list[Row]:
         try:
-            if action == "state":
-                return self._state()
-            if action == "boards":
-                return self._boards()
-            if action == "history":
-                return [_run(run) for run in self._reader.job_history(name)]
+            if action in self._clients:
+                with self._turns[action]:
+                    return self._read(self._clients[action], action, name)
             with Client(self._file) as client:  # a stop must not wait behind a read
                 ended = _change(client, action, name, value)
             return [["committed", ended] if ended else ["committed"]]
@@ -64,31 +63,38 @@ class Owner:
         except ClusterError as e:
             return [["unknown", str(e)]]
 
-    def _state(self) -> list[Row]:
-        client, cluster = self._reader, self._reader.cluster
+    def _read(self, client: Client, action: str, name: str) -> list[Row]:
+        if action == "history":
+            return [_run(run) for run in client.job_history(name)]
+        return self._state(client) if action == "state" else self._boards(client)
+
+    def _state(self, client: Client) -> list[Row]:
+        cluster = client.cluster
         found = survey.take(client, STATUS_S, lists_store=True)
         records, age_s = found.records or {}, NEVER_S
         self._settings = [row[:2] for row in self._settings]
-        self._readings = [[*row[:2], None] for row in self._readings]
-        if found.readings is not None:
-            self._readings = [["reading", one.fields, one.value] for one in found.readings]
-            with suppress(ClusterError):  # The age says so.
-                self._settings, age_s = [*_settings(client, found.boards)], 0
         jobs = [j for j in found.jobs if schedules.record(records.get(schedules.key_of(j.name)))]
+        if found.readings is not None:
+            with suppress(ClusterError):  # The age says so.
+                jobs = [with_skipped_time(client, job) for job in jobs]
+                self._settings, age_s = [*_settings(client, found.boards)], 0
         exclusive = [
             _exclusive(j.name, found.holds.get(j.name)) for j in found.jobs if not j.is_schedule
         ]
-        text = f"{found.verdict.text} {self._advice()}".rstrip()
+        verdict = dataclasses.asdict(found.verdict)
+        if not (found.nodes or found.busy):  # Without a status, the verdict knows no members.
+            problems = [(f"node {node}", "unreachable") for node in cluster.nodes]
+            verdict |= {"text": "No board answers.", "problems": problems}
+        verdict["text"] = f"{verdict['text']} {self._advice()}".rstrip()
         return [
             ["cluster", cluster.name, age_s, [], cluster.clock.timezone],
-            ["verdict", dataclasses.asdict(found.verdict) | {"text": text}, 0],
-            *self._readings,
+            ["verdict", verdict, 0],
+            *(["reading", one.fields, one.value] for one in found.readings or ()),
             *self._settings,
             *(_with_stop(row, found.boards) for row in (*map(_job, jobs), *exclusive)),
         ]
 
-    def _boards(self) -> list[Row]:
-        client = self._poller
+    def _boards(self, client: Client) -> list[Row]:
         # Before the wait for dead boards, so that levels and statuses are of the same moment.
         levels = {board: self._levels(board) or {} for board in client.cluster.everyone}
         with ThreadPoolExecutor(1) as pool:
@@ -125,6 +131,7 @@ def _job(job: schedules.Job) -> Row:
     state = {
         "runs": job.runs, "result": job.result, "board": job.last_board, "next_utc": job.next_utc,
         "missed": job.missed, "cut": job.cut, "problem": job.problem, "paused_s": job.paused_s,
+        "resumes": job.done_s > 0, "skips_utc": job.skips_utc,
     }  # fmt: skip
     return ["job", job.name, state]
 

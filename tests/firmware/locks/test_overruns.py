@@ -114,6 +114,15 @@ def test_only_the_owners_unpause_clears_a_first_overrun(pause_s, is_owner):
     assert counting_h(holds) == (0 if is_owner and pause_s == 0 else 100)
 
 
+@pytest.mark.parametrize("pause_s, owner_s", [(0, 0), (60, STOPPED_S + 26)])
+def test_an_order_for_a_stopped_job_leaves_the_apps_pause(pause_s, owner_s):
+    holds = holds_of(OWNER_S=STOPPED_S + 26, APP_S=500)
+
+    order_holds(holds, pause_s, True)
+
+    assert holds == holds_of(OWNER_S=owner_s, APP_S=500)
+
+
 def test_the_longest_holds_keep_their_size():
     holds = holds_of(
         OWNER_SERIAL=8999, OWNER_S=STOPPED_S + 48, APP_S=FOR_EVER_S, REST_S=4200, STOP=1,

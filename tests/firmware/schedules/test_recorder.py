@@ -23,7 +23,7 @@ def note(node, schedule, fields, run=None):
     "updates, expected",
     [
         ([({}, {})], [{"seconds": 0, "reason": "", "utc": UTC, "age_s": 20, "board": 1}]),
-        ([({}, {"done_s": 4})], [{"reason": "it was resumed at 4 s", "utc": UTC - 4}]),
+        ([({}, {"done_s": 4})], [{"reason": "it was resumed at 4 s", "utc": None}]),
         ([(CUT, {"done_s": 4})], [{"seconds": 4, "reason": USUAL_REASONS["cut"]}]),
         ([(CUT, {"done_s": ALL_DONE_S})], [{"seconds": None, "utc": None}]),
         ([(CUT, None)], [{"seconds": None, "utc": None, "age_s": None}]),

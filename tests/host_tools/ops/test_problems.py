@@ -3,6 +3,8 @@
 import asyncio
 import json
 import re
+import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from types import SimpleNamespace
 
@@ -46,6 +48,7 @@ CASES = {
     "empty": {2: {"empty": True}},
     "foreign": {1: {"foreign": [2]}, 2: {"leader": 0}},
     "overfull": {2: {"overfull": True, "room": 2048}},
+    "full": {node: {"state": [8000, 8192]} for node in (1, 2, 3)},
     "lagging": {2: {"leader": 0}},
     "updating": {2: {"left_out": "app", "cause": "update"}},
     "disabled": {2: {"left_out": "app", "blamed": "app"}},
@@ -139,7 +142,7 @@ def test_all_tools_agree(tmp_path, monkeypatch, type_):
     findings = json.loads(examined.stdout)["findings"]
     (remedy,) = [one["remedy"] for one in findings if one["where"] == subject]
     assert remedy and (remedy in status.output or type_ in ("unreachable", "no_leader"))
-    if not subject.startswith(("node", "cluster")):
+    if not subject.startswith(("node", "cluster", "the store")):
         assert remedy in run(file, "jobs").stdout
 
 
@@ -151,6 +154,26 @@ def test_the_view_shows_the_pin_that_has_stopped_a_job(tmp_path, monkeypatch):
         (state,) = [row[2] for row in owner.reply("state", "", "") if row[1] == "pump"]
 
     assert (state["overrun_pin"], state["paused_s"]) == (26, None)
+
+
+def test_a_page_waits_for_a_slow_reply_to_another(tmp_path, monkeypatch):
+    file = free_cluster(tmp_path / "cluster.toml", 3).path
+    stage(monkeypatch, "cut")
+    statuses = operations.statuses
+    monkeypatch.setattr("host_tools.ui.web.owner.READ_S", 0.02)
+    monkeypatch.setattr(operations, "statuses", lambda *a: slowly(statuses(*a)))
+
+    def slowly(steps):
+        time.sleep(0.1)
+        return (yield from steps)
+
+    with (
+        closing(Owner(file, lambda board: None, lambda: "")) as owner,
+        ThreadPoolExecutor() as pool,
+    ):
+        replies = list(pool.map(lambda _: owner.reply("state", "", ""), range(2)))
+
+    assert [rows[0][0] for rows in replies] == ["cluster"] * 2
 
 
 def test_doctor_mentions_no_boards_when_it_checks_only_local_nodes(tmp_path, monkeypatch):

@@ -2,9 +2,11 @@
 
 import json
 import socket
+import threading
 import time
 from contextlib import contextmanager, suppress
 
+from host_tools.client import Client, ClusterError
 from host_tools.folders import FIRMWARE
 from host_tools.virtual.hardware.modules import PINS
 from tests.boards.board import level
@@ -17,6 +19,10 @@ from tests.support.project import projects
 PIN, BOARDS = 26, (1, 2, 3)
 STARTER = (FIRMWARE.parent / "host_tools" / "starter" / "pump.py.txt").read_text("utf-8")
 STARTER = STARTER.replace('node.settings["pin"]', str(PIN))
+CLICK = """
+const button = [...document.querySelectorAll("button")].find((b) => b.textContent == arguments[0]);
+button?.closest("[hidden]") || button?.click();
+"""
 
 
 class Site:
@@ -26,6 +32,40 @@ class Site:
         self.browser, self.owner, self.file = browser, Owner(browser), file
         self.off, self.cut, self._started_at = set(), set(), {}
         self.owner.look_with(PHONE)
+        browser.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "UTC"})
+
+    def now(self):
+        return time.monotonic()
+
+    def utc(self):
+        return time.time()
+
+    def wait(self, seconds=0.2):
+        time.sleep(seconds)
+
+    def click(self, text):
+        """Unless that button is hidden or disabled."""
+        self.browser.driver.execute_script(CLICK, text)
+
+    @contextmanager
+    def reading_store(self, keys):
+        """Gives a function for the latest values by key, which has none during an outage."""
+        latest, is_over = [{}], threading.Event()
+
+        def read():
+            with Client(self.file, 1) as client:
+                while not is_over.wait(0.3):
+                    try:
+                        latest[0] = {key: client.get(key) for key in keys}
+                    except ClusterError:
+                        latest[0] = {}
+
+        (reader := threading.Thread(target=read)).start()
+        try:
+            yield lambda: latest[0]
+        finally:
+            is_over.set()
+            reader.join()
 
     def plug(self, board, is_on):
         if is_on == (board in self.off):
@@ -35,7 +75,7 @@ class Site:
 
     def up_s(self, board):
         """Since it was seen to have started. That takes long on a busy machine."""
-        now = time.monotonic()
+        now = self.now()
         if board not in self.off | self._started_at.keys() and self._has_started(board):
             self._started_at[board] = now
         return now - self._started_at.get(board, now)

@@ -126,6 +126,29 @@ def test_a_banner_gives_the_reason_and_leaves_stop_and_pause(browser, board, cha
     assert browser.button("Stop") and browser.button("Pause")
 
 
+def test_a_new_password_never_meets_the_refusal_of_the_old_one(browser, board):
+    board.status = 401
+    Owner(browser).sees("#refusal", "Not today.")
+    board.status = 200
+    submit = """
+    document.getElementById("password").value = arguments[0];
+    document.getElementById("sign-in").requestSubmit();
+    return document.body.innerText;
+    """
+
+    assert "Not today" not in browser.driver.execute_script(submit, PASSWORD)
+    Owner(browser).sees(".board", "leader")
+
+
+def test_a_run_whose_stop_is_recorded_is_listed_once(browser, board):
+    board.state = [*STATE[:-1], ["job", "pump", STATE[-1][2] | {"result": "stopped"}]]
+    counts = set()
+
+    browser.wait(lambda: counts.add(len(browser.all("li"))) or "stopping" in browser.text(".pill"))
+
+    assert counts == {1}
+
+
 def test_healthy_goes_with_the_replies(browser, board):
     cluster = ["cluster", "garden", 0, [[21, "", 0, "client"]]]
     board.state = [cluster, *STATE[1:], ["verdict", {"healthy": True, "text": "Healthy."}, 0]]

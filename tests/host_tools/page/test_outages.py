@@ -1,17 +1,16 @@
 """The page while boards fail, in the view and on virtual boards. Judged by pins and the store."""
 
 import json
-import random
 import re
 import time
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
-from selenium.webdriver import Keys
 
 from tests.host_tools.cli.running import LONG, run
 from tests.host_tools.page import sites
+from tests.host_tools.page.deeds import play
 from tests.host_tools.page.oracle import Oracle
 from tests.host_tools.page.sites import BOARDS
 
@@ -77,14 +76,8 @@ def is_idle(site, shown):
     if shown["badge"] in ("idle", "run stopped"):
         return not site.pumping() and " min" in shown["next"]
     if not shown["outcome"].endswith("…"):
-        click(site, "End the pause" if shown["badge"] == "paused" else "Stop")
+        site.click("End the pause" if shown["badge"] == "paused" else "Stop")
     return False
-
-
-def click(site, text):
-    """Unless that button is hidden or disabled."""
-    button = "[...document.querySelectorAll('button')].find((b) => b.textContent == arguments[0])"
-    site.browser.driver.execute_script(f"const b = {button}; b?.hidden || b?.click()", text)
 
 
 def start_a_run(oracle):
@@ -117,7 +110,7 @@ def test_a_run_whose_board_dies_is_interrupted_until_another_takes_over(oracle):
     oracle.until(shows_run(*site.pumping()))
 
 
-def test_without_a_majority_the_run_has_stopped_and_stays_so_until_a_pin_is_on(oracle):
+def test_without_a_majority_the_run_is_interrupted_and_stays_so_until_a_pin_is_on(oracle):
     site = oracle.site
     pull_the_plug_of_the_run(oracle)
     oracle.until(lambda _: site.pumping())
@@ -128,7 +121,7 @@ def test_without_a_majority_the_run_has_stopped_and_stays_so_until_a_pin_is_on(o
     shown = oracle.until(lambda shown: "too few boards are left" in shown["verdict"])
     oracle.watch(5)
 
-    assert "The run has stopped" in oracle.shown["activity"], shown
+    assert "The run goes on by itself" in oracle.shown["activity"], shown
     assert oracle.shown["banner"].startswith("Too few boards are in touch")
     assert [value for value, *_ in oracle.shown["settings"].values()] == ["3600", "60"]
     assert site.browser.one("#verdict").value_of_css_property("opacity") == "1"
@@ -157,6 +150,18 @@ def test_a_board_that_starts_alone_shows_no_defaults_for_saved_values(oracle):
     unknown = ["", "The stored value isn't known now.", ""]
     assert shown["settings"]["every_s"] in (["3600", "Last known value.", ""], unknown)
     assert shown["settings"]["run_s"] == unknown and shown["badge"] == "unknown"
+
+
+@in_view_only
+def test_without_any_plug_no_board_answers(oracle):
+    for board in BOARDS:
+        oracle.site.plug(board, False)
+
+    oracle.until(lambda shown: shown["verdict"].startswith("No board answers."))
+    oracle.watch(4)
+
+    assert oracle.shown["verdict"].startswith("No board answers.")
+    assert all("doesn't answer" in line for line in oracle.shown["boards"].values())
 
 
 @in_view_only
@@ -214,39 +219,13 @@ def test_raftctl_calls_a_run_interrupted_while_no_board_reports_it(oracle):
 
 @pytest.mark.parametrize("seed", [1, 2])
 def test_no_sentence_contradicts_the_facts_for_longer_than_a_poll(oracle, seed):
-    site, rng = oracle.site, random.Random(seed)
-
-    def save():
-        name, value = rng.choice(
-            [("every_s", rng.choice((20, 3600))), ("run_s", rng.randint(8, 70))]
-        )
-        site.owner.control(name).send_keys(Keys.CONTROL, "a", Keys.NULL, str(value), Keys.ENTER)
-
-    def victim():
-        return min(site.pumping(), default=rng.choice(BOARDS))
-
-    deeds = [
-        *[lambda: site.plug(victim(), False), site.restore, lambda: click(site, "Run now")] * 3,
-        *[
-            lambda text=text: click(site, text)
-            for text in ("Stop", "Pause", *["End the pause"] * 2)
-        ],
-        *[lambda: site.sever(victim())] * 2 * isinstance(site, sites.Viewed),
-        save,
-        save,
-    ]
-    click(site, "Run now")
-    for _ in range(20):
-        oracle.watch(rng.uniform(1, 9))
-        rng.choice(deeds)()
-    site.restore()
-    oracle.until(lambda shown: not shown["banner"] and "doesn't" not in shown["verdict"])
+    play(oracle, seed, 20, 9)
 
 
 def test_the_first_run_has_a_time_and_the_next_one_counts_down(tmp_path):
     with sites.in_view(tmp_path) as site, Oracle(site) as oracle:
         site.open()
-        shown = oracle.until(lambda shown: "running" in shown["badge"] and ", in" in shown["next"])
+        shown = oracle.until(lambda shown: "Today" in shown["first"] and ", in" in shown["next"])
         assert re.match(r"Today \d+:\d\d.*: running on board", shown["first"])
 
         texts = set()
@@ -278,6 +257,9 @@ def test_a_daily_run_shows_its_own_minute_and_a_time_names_its_zone(tmp_path):
         line = site.browser.text(".job li.done:first-child")
         assert re.match(rf"\w+ {local.hour % 12 or 12}:{local:%M}\s{local:%p %Z}: done", line), line
 
+        assert owner.enter("at", f"{due + timedelta(hours=1):%H:%M}") == "Saved."
+        owner.sees(".job .skip", "would follow the last run too soon")
+
 
 def test_a_shared_lock_is_free_or_waits_or_is_paused_and_its_schedule_says_so(tmp_path):
     lawn, pump = ".job:first-child", ".job:last-child"
@@ -288,18 +270,18 @@ def test_a_shared_lock_is_free_or_waits_or_is_paused_and_its_schedule_says_so(tm
         assert "No board" not in site.browser.text(pump)
         owner.sees(f"{lawn} .pill", "idle")
 
-        click(site, "Run now")  # The pump has to rest first.
+        site.click("Run now")  # The pump has to rest first.
         owner.sees(f"{pump} .pill", "waiting")
         assert not site.browser.all(".pill.on") and not site.pumping()
         owner.sees(f"{lawn} .outcome", "Refused: its output is in use or has to rest")
         assert "--" not in site.browser.text(lawn)
 
         owner.sees(f"{pump} .pill", "free")
-        click(site, "Run now")
+        site.click("Run now")
         owner.sees(lawn, "A run waits for its output")
-        click(site, "Stop")
+        site.click("Stop")
         owner.sees(f"{lawn} .outcome", "The waiting run is cancelled.")
 
         run(site.file, "jobs", "--pause", "pump", "--for", "2d", *LONG)
         owner.sees(lawn, "Its runs are skipped")
-        assert site.browser.text(f"{lawn} .next") == "No run starts until the pause has ended."
+        assert site.browser.text(f"{lawn} .next") == "No run starts until that has ended."

@@ -35,7 +35,7 @@ async def pump(number):
 @contextmanager
 def running(folder, program, nodes=3, has_client=False, safe=0, seed=1, date=None, **options):
     """date: in Unix seconds. With it, the cluster has an SNTP server."""
-    (folder / "apps").mkdir()
+    (folder / "apps").mkdir(exist_ok=True)
     app = folder / "apps" / "pump.py"
     app.write_text(HEAD + textwrap.dedent(program) + "\nnode.run()\n")
     described = cluster(nodes, has_client, safe=safe, options=options)

@@ -5,7 +5,6 @@ from raft.app.locks.hold_format import (
     LOCK_ID,
     NO_HOLDS,
     OWNER_S,
-    STOPPED_S,
     encoded_holds,
     first_holds,
     hold_key,
@@ -23,20 +22,6 @@ if TYPE_CHECKING:
 
 ATTEMPTS = 20
 CONTENDED = "the job's record keeps changing: try again"
-
-
-async def current_record(handle: "Control") -> Record:
-    """A job that is no schedule gets a blank record with its pause."""
-    began = await handle.node.client().opened()
-    record = Record(await handle.read_key(PREFIX + handle.key, began))
-    if not record.is_stored:
-        holds = fields_in(await handle.read_key(hold_key(handle.key), began), NO_HOLDS)
-        _require_started(handle, holds)
-        record.paused_s = max(holds[OWNER_S], holds[APP_S])  # type: ignore[index]
-    elif record.result == "cut":  # During the rest, no holder copies a stop to it.
-        owner_s = (await _holds(handle, handle.key))[OWNER_S]
-        record.paused_s = owner_s if owner_s >= STOPPED_S else record.paused_s
-    return record
 
 
 async def send_request(handle: "Control", board: int) -> None:
@@ -96,7 +81,7 @@ async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool)
     for _ in range(ATTEMPTS):
         value = await handle.read_key(key, began)
         if not (is_known or record.is_stored):
-            _require_started(handle, pause_s is not None and _is_job(handle, value))
+            handle.require_started(pause_s is not None and _is_job(handle, value))
         holds = fields_in(value, NO_HOLDS) or first_holds(record.paused_s)
         order_holds(holds, pause_s, handle.is_owner)
         if await _swap(handle, began, key, value, encoded_holds(holds)):
@@ -112,7 +97,7 @@ async def _change_record(
     for _ in range(ATTEMPTS):
         value = await handle.read_key(PREFIX + handle.key, began)
         record = Record(value)
-        _require_started(handle, record.is_stored)
+        handle.require_started(record.is_stored)
         command(record, *arguments)
         if await _swap(handle, began, PREFIX + handle.key, value, record.encoded()):
             return
@@ -129,8 +114,3 @@ async def _swap(
 
 def _is_job(handle: "Control", hold_value: "bytes | None") -> bool:
     return bool(hold_value) or handle.key in (handle.node.known_jobs or ())
-
-
-def _require_started(handle: "Control", is_started: object) -> None:
-    if not is_started:
-        raise ValueError("no board has started the schedule %s" % handle.key.decode())

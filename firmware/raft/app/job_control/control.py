@@ -57,15 +57,18 @@ def pause_length(seconds) -> int:
 def order_holds(holds: list, pause_s, is_owner: bool) -> None:
     """pause_s: the new pause, 0 to end it, or None for a stop. The owner's replaces the app's.
 
-    Only the owner's 0 ends the stop after overruns, and clears a first overrun.
+    The owner's 0 also clears a first overrun. During the stop after overruns, the owner's order is
+    only about that stop: 0 ends it and leaves the app's pause, and a pause changes nothing.
     """
     if pause_s is None:
         holds[STOP] = 1
         return
     field, serial = (OWNER_S, OWNER_SERIAL) if is_owner else (APP_S, APP_SERIAL)
-    holds[APP_S] = 0
-    if not (pause_s and holds[field] >= STOPPED_S):
-        holds[field] = pause_s
+    if holds[field] < STOPPED_S:
+        holds[APP_S] = 0
+    elif pause_s:
+        return
+    holds[field] = pause_s
     if 0 < pause_s < FOR_EVER_S:
         advance_serial(holds, serial)
     if is_owner and not pause_s:
@@ -120,18 +123,17 @@ def with_true_ages(found: list, lock_value: "bytes | None", steady: bytes) -> li
     """Those runs, with `age_s` only where it is known, and `min_age_s` as its lower bound.
 
     An age is counted by the lock's renewals, in cluster time. So it is true only if those are
-    frequent, the lock hasn't expired, and that time has had no gap since the run.
+    frequent, the lock hasn't expired, and that time has had no gap since the last renewal before
+    the run. A renewal in the second of a gap may have come before it.
     steady: a node's answer to STEADY (server/steady.py), read after the lock; empty without one.
     """
     time, steady_since, ttl_s = struct.unpack("<III", steady) if steady else (0, 0, 0)
     expiry = holder_in(lock_value)[2]
     ttl_s = max(ttl_s, expiry - time)
+    is_counted = steady and time < expiry and ttl_s <= MAX_DATING_TTL_S
     for run in found:
         age_s = run["min_age_s"] = run["age_s"]
-        # Renewals date a run only roughly, and the outage may have cut it just after its start.
-        margin_s = ttl_s if run["result"] in ("cut", "unknown") else -1
-        is_counted = steady and time < expiry and ttl_s <= MAX_DATING_TTL_S
-        if not is_counted or expiry - ttl_s - (age_s or 0) - margin_s < steady_since:
+        if not is_counted or max(0, expiry - ttl_s - (age_s or 0)) < steady_since:
             run["age_s"] = None
     return found
 

@@ -1,7 +1,6 @@
 """An app's handle on a job. It loads commands.py when a command is given."""
 
 from raft import requests
-from raft.app.locks.hold_format import FOR_EVER_S
 from raft.app.schedules.history import PREFIX as HISTORY_PREFIX
 from raft.state.records import STEADY
 
@@ -26,19 +25,12 @@ class Control:
         """paused_s: how long its pause lasts: 0 if there is none, and None if it has no end.
 
         overrun_pin: the pin whose overruns have stopped it, or None.
+        resumes: whether a takeover can continue its last run.
+        skips_utc: a time before `next_utc` that would follow the last run too soon, or None.
         """
-        from raft.app.job_control.commands import current_record
+        from raft.app.job_control.job_state import current_state
 
-        record = await current_record(self)
-        from raft.app.locks.overruns import stopping_pin
-
-        return {
-            "runs": record.number, "result": record.result if record.result != "new" else None,
-            "board": record.board or None, "next_utc": record.next_due or None,
-            "missed": record.missed, "cut": record.cuts, "problem": record.problem,
-            "paused_s": None if record.paused_s >= FOR_EVER_S else record.paused_s,
-            "overrun_pin": stopping_pin(record.paused_s),
-        }  # fmt: skip
+        return await current_state(self)
 
     async def history(self) -> list:
         """See `runs` and `with_true_ages` in control.py."""
@@ -79,3 +71,7 @@ class Control:
     async def read_key(self, key: bytes, began: "Ticks") -> "bytes | None":
         query = requests.get_query(key)
         return requests.get_answer(await self.node.client().query(query, False, began))
+
+    def require_started(self, is_started: object) -> None:
+        if not is_started:
+            raise ValueError("no board has started the schedule %s" % self.key.decode())

@@ -36,6 +36,8 @@ _MISSED, _RUNNING, _DONE = 1, 2, 3  # in RESULTS
 # To spare the flash, the history gets a write in HISTORY_MS on average, after a burst of thirty.
 # Only the first ten of a burst may be for a run that hasn't ended.
 HISTORY_MS, BURST_MS, START_BURST_MS = 30000, 900000, 300000
+# The runs that have this reason share one entry, so that the overruns stay in the history.
+_OVERRUNS = b"two overruns have stopped the job"
 
 
 async def history_command(schedule: "Schedule", run: "Run | None") -> "Buffer | None":
@@ -87,27 +89,28 @@ def _note_run(
 ) -> None:
     number, code, _, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, entries)
     is_new = number != record.number or code <= _MISSED
+    cause, remark = _pause_reason(record, lock_problem), record.remark.encode()
+    result = RESULTS.index(record.result)
     for earlier in range(record.number - min(record.passed, COUNT) + 1, record.number * is_new):
-        result, remark = RESULTS.index(record.result), record.remark.encode()
-        _put_first(entries, True, earlier, result, 0, 0, 0, 0, remark)
+        if cause != _OVERRUNS:
+            _put_first(entries, True, earlier, result, 0, 0, 0, 0, cause or remark)
+    is_added = is_new and not (cause == _OVERRUNS and reason.startswith(cause))
     if run or is_new:
-        seconds, reason = (
-            (run.seconds(), _reason(run, record)) if run else (0, record.remark.encode())
-        )
+        seconds, reason = (run.seconds(), _reason(run, record)) if run else (0, remark)
     if run or is_new or code == _RUNNING:
-        reason = _pause_reason(record, lock_problem) or reason
+        reason = cause or reason
         if reason and record.board and not run:
             seconds = ALL_DONE_S  # The length is unknown. Beside a reason, 0 would be believed.
     if is_new:
-        is_known = bool(run) and seconds < ALL_DONE_S or not record.board
+        # A resumed run has stood still for a time that no board knows.
+        is_known = bool(run and not run.done_s) or not record.board
         utc, stamp = [max(0, time - seconds) * is_known for time in times]
         # Both terms are rounded, and the first is up to a second old. No run starts early.
         utc = utc and max(utc, record.due)
     if run:
         seconds = max(0, seconds - (run.life.lost_ms + 500) // 1000)
-    code = RESULTS.index(record.result)
     seconds *= record.result != "running"  # if its board fails, its length stays unknown
-    _put_first(entries, is_new, record.number, code, record.board, utc, stamp, seconds, reason)
+    _put_first(entries, is_added, record.number, result, record.board, utc, stamp, seconds, reason)
 
 
 def _put_first(entries: memoryview, is_new: bool, *fields: "int | bytes") -> None:
@@ -119,7 +122,7 @@ def _put_first(entries: memoryview, is_new: bool, *fields: "int | bytes") -> Non
 
 def _pause_reason(record: "Record", lock_problem: str) -> bytes:
     if record.result == "skipped" and record.paused_s >= STOPPED_S:
-        return b"two overruns have stopped the job"
+        return _OVERRUNS
     is_cause = "paused" in (record.problem, lock_problem) and record.result in (
         "stopped",
         "skipped",

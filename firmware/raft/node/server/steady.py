@@ -3,8 +3,8 @@
 It stands still while there is no leader, so only the ages of later events are true.
 
     query    STEADY, the key of a schedule's lock
-    answer   u32 the cluster's time, u32 that time at the end of this node's last outage, u32 the
-             lock's ttl_s, or 0 if this node's app doesn't have it
+    answer   u32 the cluster's time, u32 its first second that is wholly after this node's last
+             outage, u32 the lock's ttl_s, or 0 if this node's app doesn't have it
 """
 
 import struct
@@ -20,4 +20,6 @@ def steady_times(node: "ServingNode", key: bytes) -> bytes:
     time = node.sessions.time
     is_out = node._stale_ms > OUTAGE_MS  # until the next tick notes the end of that outage
     job = (getattr(node, "known_jobs", None) or {}).get(key)
-    return struct.pack("<III", time, time if is_out else node.outage_time, job.ttl_s if job else 0)
+    # An outage ends the leader's term, so the first term has had none.
+    since = (time if is_out else node.outage_time) + 1 if node.core.term > 1 else 0
+    return struct.pack("<III", time, since, job.ttl_s if job else 0)
