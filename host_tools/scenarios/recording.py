@@ -50,12 +50,18 @@ class Recording:
 
     def clear(self) -> None:
         """Start from the present state, and drop the steps that have led to it."""
-        self._part = []
-        self._start_part()
+        self._earlier, self._part, self._flying = [], [], {}
+        self._add_all()
 
     def _start_part(self) -> None:
         self._earlier, self._part = self._part, []
-        self._flying, self._states = {}, {}
+        kept_from = self._earlier[0][1]
+        self._flying = {m: record for m, record in self._flying.items() if record[1] >= kept_from}
+        self.add("b")
+        self._add_all()
+
+    def _add_all(self) -> None:
+        self._states = {}
         self._add_world()
         for node in sorted(self._servers):
             self._add_state(self._servers[node], 1)
@@ -128,9 +134,9 @@ class Recording:
         self.add("w", {"slow": SLOW, "cuts": cuts, "scenario": True})
 
     def on_sent(self, m: "Message") -> None:
-        """The message counts as lost until it arrives."""
+        """The message waits until it lands."""
         self._flying[m] = self.add(
-            "m", m.src, m.dst, m.kind, -HOP_MS, m.term, m.index, m.log_term, m.commit, m.ctx,
+            "m", m.src, m.dst, m.kind, None, m.term, m.index, m.log_term, m.commit, m.ctx,
             [entry[0] for entry in m.entries], 0,
         )  # fmt: skip
 
@@ -139,8 +145,7 @@ class Recording:
             self.on_sent(m)
         record = self._flying.pop(m)
         self._now = max(self._now, record[1] + HOP_MS)
-        if has_arrived:
-            record[5] = self._now - record[1]
+        record[5] = self._now - record[1] if has_arrived else -HOP_MS
 
 
 class Witness(Reporter):
@@ -149,12 +154,16 @@ class Witness(Reporter):
     def __init__(self, server: "Server") -> None:
         super().__init__(_Node(server))  # type: ignore[arg-type]
         self._role, self._term, self._leader = server.core.role, server.term, server.core.leader
+        self._node.events("boot")
 
     def on_core_stepped(self) -> None:
         node, core = self._node, self._node.core
         if core.role != self._role or core.term != self._term or core.leader != self._leader:
             self._report_role(node, core)
         self._report_replies(node)
+        if core.members is not self._members:
+            self._members = core.members
+            node.events("members", voters=",".join([str(voter) for voter in core.members.voters]))
 
 
 class _Node:

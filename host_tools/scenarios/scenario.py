@@ -218,7 +218,7 @@ class Scenario:
             self.properties.check(server, self.up())
             self._reply_to_reads(server)
         except Violation as e:
-            self.recording.add("a", str(e), True)
+            self.recording.caption(str(e))
             raise
 
     def _reply_to_reads(self, server: Server) -> None:

@@ -2,6 +2,7 @@
 
 import re
 import sys
+import zlib
 from collections.abc import Generator
 
 import pytest
@@ -19,7 +20,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(
-    item: pytest.Item,
+    item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
     kit = sys.modules.get("host_tools.scenarios.recording")
@@ -30,11 +31,11 @@ def pytest_runtest_makereport(
         from host_tools import files  # Most runs have no use for these.
         from host_tools.ui.web import scenario_report
 
-        name = re.sub(r"[^\w.-]+", "-", f"{item.path.stem}.{item.name}", flags=re.ASCII)
-        file = item.config.rootpath / FOLDER / f"{name[:MAX_NAME].rstrip('-')}.html"
+        file = item.config.rootpath / FOLDER / _file_name(item)
+        page = scenario_report.as_page(item.name, records, failure=_failure(item, call, report))
         try:
             files.make_folder(file.parent)
-            files.write_whole(file, scenario_report.as_page(item.name, records).encode())
+            files.write_whole(file, page.encode())
             command = (
                 f"Watch it: python{'3' * (sys.platform != 'win32')} -m webbrowser {file.as_uri()}"
             )
@@ -45,6 +46,22 @@ def pytest_runtest_makereport(
         else:
             report.user_properties.append((FOLDER, command))
     return report
+
+
+def _file_name(item: pytest.Item) -> str:
+    """The checksum tells apart tests of one name in different folders or classes."""
+    name = re.sub(r"[^\w.-]+", "-", f"{item.path.stem}.{item.name}", flags=re.ASCII)
+    checksum = zlib.crc32(f"{item.path}:{item.nodeid}".encode(errors="replace"))
+    return f"{name[:MAX_NAME].rstrip('-')}.{checksum:08x}.html"
+
+
+def _failure(item: pytest.Item, call: pytest.CallInfo[None], report: pytest.TestReport) -> str:
+    """The test's line that has failed, and the error."""
+    if not (report.failed and call.excinfo):
+        return report.longreprtext * report.failed
+    own = [entry for entry in call.excinfo.traceback if entry.path == item.path][-1:]
+    lines = [f"{item.path.name}:{one.lineno + 1}: {str(one.statement).strip()}" for one in own]
+    return "\n".join([*lines, call.excinfo.exconly()])
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:

@@ -7,10 +7,13 @@ A record is a list: a letter, when (ms), and then
        on, and none behind them; begins: and none before that it could show
     e  index, term, text, session, number: what is in an entry; told by whoever appends it as a
        leader, and of old ones by all. session, number: of a client's command, and else 0
+    x  index: that committed command was skipped, as a repetition or for want of its session
     m  from, to, kind, ms, term, index, log term, commit, ctx, [the term of each entry], more:
        a message, its fields as in messages.py; ms: how long it is under way, negative if it is
-       lost; more: so many others of its kind went the same way since, and aren't told
+       lost, null if it still waits when a scenario ends; more: so many others of its kind went the
+       same way since, and aren't told
     v  node, event, fields: an event of an election. Only a scenario records these
+    b  nothing: all that is known is told again from here on, so the records before may be dropped
 """
 
 from struct import unpack_from
@@ -19,7 +22,7 @@ from raft.consensus.constants import LEADER
 from raft.members import Members
 from raft.state.kv import ADD, CAS, DELETE, LOCK, PUT, UNLOCK
 from raft.state.machines import EXPIRING
-from raft.state.sessions import BY_LEADER, NO_EFFECT, STAMP_BYTES
+from raft.state.sessions import BY_LEADER, DONE, NO_EFFECT, STAMP_BYTES
 from raft.state.sessions import HEADER_BYTES as SESSION_BYTES
 from raft.storage.ring import Compacted
 from raft.wire.messages import COMMAND, CONFIG, EMPTY_BYTES, HEADER_BYTES, HIDDEN
@@ -67,7 +70,7 @@ def text_of(entry):
     end = 3 + part[2]
     words = [WORDS.get(part[1], "?"), _shown(part[3:end])]
     if part[1] == PUT:
-        words.append(_shown(part[end:]))
+        words[1] += "=" + _shown(part[end:])
     return " ".join(words + life), session
 
 
@@ -102,6 +105,8 @@ class Teller:
         self._install, log._install = log._install, self._installs
         self._encode, node.codec.encode = node.codec.encode, self._encodes
         self._encoded = []
+        self._skipped = []  # the last indexes whose commands had no effect
+        self._apply, node.sessions.apply = node.sessions.apply, self._applies
         self.forget()
 
     def _encodes(self, m):
@@ -134,6 +139,8 @@ class Teller:
         except Compacted:
             pass
         self._from, self._terms, self._begins = index, terms[::-1], True
+        for index in self._skipped:
+            self._tell(["x", self._now(), index])
 
     def forget_timer(self):
         self._state.pop("timer", None)
@@ -201,6 +208,16 @@ class Teller:
         self._install(snapshot)
         if not self._core.log.keeps:
             self._from, self._terms, self._begins = snapshot.index + 1, [], True
+
+    def _applies(self, index, data):
+        is_command = len(data) > _PAYLOAD and text_of((0, COMMAND, data))[1]
+        head = data[STAMP_BYTES:_PAYLOAD]
+        is_repeated = is_command and self._node.sessions.known_result(head) is not None
+        result = self._apply(index, data)
+        if is_repeated or is_command and result[0] != DONE:
+            self._skipped = self._skipped[1 - SHOWN :] + [index]
+            self._tell(["x", self._now(), index])
+        return result
 
     def _tell_entry(self, index, entry):
         text, session = text_of(entry)

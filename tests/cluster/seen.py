@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from host_tools.device.messages.hindsight import OTHER_CAUSES
 from host_tools.device.messages.story import EVENTS
 from host_tools.ui.web.history import Record
 from host_tools.ui.web.scenario_report import as_page
@@ -59,7 +60,7 @@ class Seen:
 
     def _recorded(self, node, events):
         def on_event(what, **fields):
-            if what in EVENTS:
+            if what in (*EVENTS, *OTHER_CAUSES, "members"):
                 self.records.append(["v", self.now(), node, what, fields])
             events(what, **fields)
 

@@ -20,7 +20,8 @@ NEWS = {
         "it stands for election in term {term}",
     ),
     "voted": "it votes for node {candidate} in term {term}",
-    "vote_refused": "it refuses node {candidate} a vote in term {term}: {reason}",
+    # This is true of a pre-vote and of a vote. Only story.py can tell them apart.
+    "vote_refused": "it wouldn't elect node {candidate} in term {term}: {reason}",
     "no_winner": "term {term} ended without a leader, as far as it knows",
     "leader": "it leads in term {term}",
     "stat": (
@@ -58,6 +59,9 @@ NEWS = {
     ),
     "run_ended": "run {number} of {name} {result}",
 }
+# What earlier events add (hindsight.py)
+REFUSED_VOTE = "it refuses node {candidate} a vote in term {term}: {reason}"
+LOST_MAJORITY = "it steps down in term {term}: it hears from no majority"
 # These begin with the event's name, under which the manual has the remedy.
 TROUBLES = {
     "overfull": "the cluster's {used} bytes of data exceed its capacity of {room}",
@@ -132,13 +136,18 @@ def sentence(event: str, fields: Mapping[str, Any]) -> str:
     return " ".join([event, *(f"{name}={_text(name, fields[name])}" for name in fields)])
 
 
+def worded(template: str, fields: Mapping[str, Any]) -> str:
+    """Empty if a field is missing."""
+    with suppress(KeyError):
+        return template.format_map(_values(fields))
+    return ""
+
+
 def _from_table(event: str, fields: Mapping[str, Any]) -> str:
     choices = NEWS.get(event) or TROUBLES.get(event, ())
-    values = _values(fields)
     for template in [choices] if isinstance(choices, str) else choices:
-        if "{" in template or not fields:
-            with suppress(KeyError):
-                return template.format_map(values)
+        if ("{" in template or not fields) and (words := worded(template, fields)):
+            return words
     return ""
 
 

@@ -11,7 +11,8 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from host_tools.device.messages.event_words import sentence
+from host_tools.device.messages.event_words import LOST_MAJORITY, REFUSED_VOTE, sentence, worded
+from host_tools.device.messages.hindsight import Hindsight
 from host_tools.device.messages.log_parser import Item
 
 HOLD_S = 1.0  # the longest wait, since the cause may be on a board that isn't watched
@@ -31,6 +32,7 @@ def is_deposed(role: str, fields: Mapping[str, Any], term: int) -> bool:
 class Waiting(NamedTuple):
     item: Item
     since: float
+    is_of_present_term: bool  # see `Hindsight`
 
 
 @dataclass
@@ -50,6 +52,7 @@ class Story:
         self._watched, self._clock = watched, clock
         self._queues: defaultdict[str, deque[Waiting]] = defaultdict(deque)
         self._campaigns: defaultdict[tuple[object, object], Campaign] = defaultdict(Campaign)
+        self._hindsights: defaultdict[str, Hindsight] = defaultdict(Hindsight)
         self._shown_at = -math.inf
 
     def told(self, items: Iterable[Item], hold_s: float = HOLD_S) -> list[Item]:
@@ -57,12 +60,20 @@ class Story:
         now, ready = self._clock(), []
         for item in items:
             if not item.is_aside:
-                self._queues[item.port].append(Waiting(item, now))
+                self._queues[item.port].append(self._waiting(item, now))
         while queue := self._next(now - hold_s):
-            item = queue.popleft().item
-            if not (self._is_between_steps(item) and _has_step(queue)):
-                ready.append(self._shown(item))
+            waiting = queue.popleft()
+            if not (self._is_between_steps(waiting.item) and _has_step(queue)):
+                ready.append(self._shown(waiting))
         return ready
+
+    def _waiting(self, item: Item, now: float) -> Waiting:
+        hindsight = self._hindsights[item.port]
+        if hindsight.has_lost_majority(item):
+            item = replace(item, words=worded(LOST_MAJORITY, item.facts))
+        waiting = Waiting(item, now, hindsight.is_of_present_term(item))
+        hindsight.take(item)
+        return waiting
 
     def _next(self, given_up: float) -> deque[Waiting] | None:
         """The queue whose first line is due. given_up: what came by then waits no longer."""
@@ -80,7 +91,7 @@ class Story:
         if not (campaign := self._campaign_of(item)):
             return True
         match item.what:
-            case "vote_refused" if item.facts.get("reason") == "already_voted":
+            case "vote_refused" if queue[0].is_of_present_term:
                 return item.facts["candidate"] in campaign.votes  # It has stood by then.
             case "vote_refused":
                 return campaign.has_asked
@@ -110,8 +121,9 @@ class Story:
         term = facts["term"] + 1 if item.what == "precandidate" else facts["term"]
         return self._campaigns[node, term] if node else None
 
-    def _shown(self, item: Item) -> Item:
+    def _shown(self, waiting: Waiting) -> Item:
         """Note the line as shown, and add the count to a vote."""
+        item = waiting.item
         words, campaign = item.words, self._campaign_of(item)
         if campaign:
             campaign.has_asked |= item.what in ("precandidate", "candidate")
@@ -121,6 +133,8 @@ class Story:
                 campaign.voters = voters if isinstance(voters, int) else campaign.voters
                 campaign.votes |= {item.node, item.facts.get("candidate", item.node)}
                 words = self._with_count(item, campaign)
+            elif waiting.is_of_present_term and item.facts["candidate"] in campaign.votes:
+                words = worded(REFUSED_VOTE, item.facts)
         # A line that has waited gets the time of the one above it, unless the clock was set back.
         is_held = 0 < self._shown_at - item.at < 2 * HOLD_S
         self._shown_at = self._shown_at if is_held else item.at

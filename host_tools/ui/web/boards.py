@@ -14,8 +14,6 @@ from host_tools.raftlib import ROLES
 from host_tools.ui.monitor import REPORTS, SILENT_S, Watcher
 
 LISTEN_S = 0.05
-# These would crowd the page.
-UNTOLD = "stat", "recovered", "members", "found", "board", "link", "links"
 
 
 class Boards:
@@ -100,5 +98,5 @@ class Boards:
             self._on_state(node, {name: facts[name] for name in ("role", "term", "leader")})
             if link := text.link(facts):
                 self._on_state(node, {"link": link})
-        if item.what not in UNTOLD and "noise" not in facts:
+        if "noise" not in facts:
             self._on_line(node, item)

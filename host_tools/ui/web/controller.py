@@ -22,6 +22,7 @@ from host_tools.ui.web.circuits import Circuits
 from host_tools.ui.web.feed import Feed
 from host_tools.ui.web.history import History, Record, text_of
 from host_tools.ui.web.nodes import Nodes
+from host_tools.ui.web.requests import Requests
 
 PACES = (1, 2, 5, 10, 20, 50, 100)  # how many times as slow as they really are
 CLIENT_S = 60.0  # of a command: the cluster's time may be slow
@@ -31,6 +32,7 @@ ANSWER_S = 0.5  # the longest wait for all answers
 TOLD = ("role", "term", "leader", "commit", "last")  # of a node's status
 AT_ONCE = 3  # so many of them are told by a board that is plugged in, as soon as they change
 ALARMS = "crash", "alarm", "damage", "wiped", "restored"  # other events with a line
+UNTOLD = "stat", "recovered", "members", "found", "board", "link", "links"  # would crowd the page
 NO_ROLE = {"role": "", "leader": 0}
 READABLE_PACE = 5  # from which each commit gets a line
 MOST_MS = 1000  # of delay
@@ -85,6 +87,7 @@ class Stage:
         self._aimed = AimedClient(cluster.path, CLIENT_S)
         self.client = AsyncClient(cluster.path, CLIENT_S)
         self._asking = AsyncClient(cluster.path, ANSWER_S)
+        self._requests = Requests(self.history.now, self.tell, self._why_no_leader)
         self._on_text = on_text
         self._cuts: set[tuple[int, int]] = set()
         slow = slow if is_own and not twin else 1
@@ -111,7 +114,7 @@ class Stage:
         for task in (self._look(), self._watch(), self._boards.listen()):
             self._tasks.append(asyncio.create_task(task))
         if self.is_own:
-            self._tasks.append(asyncio.create_task(self._aimed.open_session()))
+            self._tasks.append(asyncio.create_task(self._aimed.keep_spares(self._is_calm)))
         if self._circuits:
             self._tasks.append(asyncio.create_task(self._circuits.run()))
             self._tasks.append(asyncio.create_task(self._start_clients()))
@@ -153,6 +156,19 @@ class Stage:
             and "term" in facts
         ]  # fmt: skip
 
+    def _is_calm(self) -> bool:
+        return bool(self.leader()) and not self._cuts
+
+    def _why_no_leader(self) -> str:
+        """Empty if there is one. A client can't tell voters from nodes that wait to be added."""
+        running = self._answering()
+        if self.leader() or not running:
+            return ""
+        newest = max((self.facts[node] for node in running), key=lambda one: one.get("commit", 0))
+        voters = newest.get("voters") or self.cluster.founders
+        count = f"{len({*voters} & {*running})} of {len(voters)} voters run"
+        return f"{count}, and a leader needs {len(voters) // 2 + 1} that reach each other"
+
     def life(self, node: int) -> str:
         return self._lives[node][0] if node in self._lives else "down"
 
@@ -182,7 +198,7 @@ class Stage:
 
     def _take_line(self, node: int, line: str) -> None:
         event = parse(line)
-        if event and event.what in EVENTS:
+        if event:
             self._feed.hear([item_of(event, time.time())])
         if self._circuits:
             self._circuits.take_line(node, line)
@@ -190,12 +206,11 @@ class Stage:
             self._print(node, event_words.sentence(event.what, event.facts) if event else line)
 
     def _take_item(self, node: int, item: Item) -> None:
-        if item.what in EVENTS:
-            self._feed.hear([item])
-        elif item.what:
-            self._print(node, event_words.sentence(item.what, item.facts))
-        else:
+        self._feed.hear([item])
+        if not item.what:
             self._print(node, item.text.rsplit("\n", 1)[-1])  # of a traceback, what it was
+        elif item.what not in (*EVENTS, *UNTOLD):
+            self._print(node, event_words.sentence(item.what, item.facts))
 
     def _print(self, node: int, words: str) -> None:
         self.tell(["p", node, f"Node {node}: {words}", "print"])
@@ -300,6 +315,7 @@ class Stage:
 
     def _begin_part(self) -> None:
         self.history.begin_part()
+        self.tell(["b"], self._requests.record())
         self._tell_world()
         known: list[Record] = [["s", node, facts] for node, facts in self.facts.items()]
         known += map(self._life_record, self._lives)
@@ -433,29 +449,30 @@ class Stage:
 
     async def put(self, key: str, value: str) -> None:
         self.say(f"A client asks to write {key} = {value}.")
-        await self.client.put(key, value.encode())
+        await self._requests.wait(f"Writing {key} = {value}", self.client.put(key, value.encode()))
 
     async def aim(self, node: int, key: str, value: str) -> None:
         self._started(node)
         self.say(f"A client asks node {node} alone, and only once, to write {key} = {value}.")
-        await self._aimed.put_on(node, key, value)
+        await self._requests.wait(f"Writing {key} = {value}", self._aimed.put_on(node, key, value))
 
     async def transfer(self, node: int) -> None:
         self._known(node)
         self.say(f"You asked the leader to hand over to node {node}.")
-        await self.client.transfer(node)
+        await self._requests.wait(f"Handing over to node {node}", self.client.transfer(node))
 
     async def add(self, node: int) -> None:
         self._known(node)
         if self.is_own and node not in self.nodes.processes.nodes:
             self.nodes.start(node)
         self.say(f"You add node {node} to the cluster.")
-        await self.client.add_member(self.cluster.nodes[node])
+        adding = self.client.add_member(self.cluster.nodes[node])
+        await self._requests.wait(f"Adding node {node}", adding)
 
     async def remove(self, node: int) -> None:
         self._known(node)
         self.say(f"You remove node {node} from the cluster.")
-        await self.client.remove_member(node)
+        await self._requests.wait(f"Removing node {node}", self.client.remove_member(node))
 
     def say(self, text: str) -> None:
         """In the line of events."""

@@ -8,12 +8,13 @@ from typing import Any
 from host_tools import text
 from host_tools.device.messages import event_words
 from host_tools.device.messages.log_parser import Event, Item, item_of
-from host_tools.device.messages.story import HOLD_S, Story
+from host_tools.device.messages.story import EVENTS, HOLD_S, Story
 from host_tools.raftlib import messages
 from host_tools.ui.web.history import Record
 
 MAX_ENTRIES = 1000  # that are remembered, of all logs and of each
-MAX_COMMITS = 5  # that get a line at one time
+MAX_COMMITS = 5  # that get a line each at one time
+SKIPPED = ", without effect: it is a repetition, or its client's session has moved on"
 
 
 class Feed:
@@ -30,11 +31,15 @@ class Feed:
         self.texts: dict[tuple[int, int], str] = {}  # by index and term, like the next
         self._uncommitted: dict[tuple[int, int], bool] = {}  # commands of clients
         self._asked: dict[tuple[int, int], int] = {}  # by session and number: the leader
+        self._skipped: dict[int, bool] = {}  # by index: committed commands without an effect
         self._story, self._on_line = Story(nodes), on_line
 
     def hear(self, items: Iterable[Item] = (), hold_s: float = HOLD_S) -> None:
-        """Take events of elections. Call it without any too, for those that have waited."""
+        """Take any events, and tell those of elections. Call it without any too, for those that
+        have waited."""
         for item in self._story.told(items, hold_s):
+            if item.what not in EVENTS:
+                continue
             words = item.words or event_words.sentence(item.what, item.facts)
             words = words[2:] if words.startswith("it ") else f": {words}"
             self._on_line(item.node or 0, f"Node {item.node}{words}.", item.what)
@@ -50,6 +55,8 @@ class Feed:
                 if session:
                     _remember(self._uncommitted, (index, term), True)
                     self._take_command(index, term, (session, number))
+            case ["x", _, index]:
+                _remember(self._skipped, index, True)
             case ["m", _, node, leader, messages.RESCUE, _, term, *_, terms, _]:
                 if min(terms, default=term) < term:  # or else it is the node's own, new command
                     self._asked.clear()  # The leader's copy then isn't a client's.
@@ -79,13 +86,20 @@ class Feed:
                     self._uncommitted.pop((index, term), None)
         if state.get("role") != "leader" or "commit" not in before:
             return
-        first = max(before["commit"], state["commit"] - MAX_COMMITS) + 1
-        for index in range(first, state["commit"] + 1):
-            term = self.logs[node].get(index, 0)
-            if self._uncommitted.pop((index, term), False) and self.names_commits:
-                self._on_line(node, f"Node {node} commits {self._named(index, term)}.", "commit")
+        self._take_commits(node, before["commit"] + 1, state["commit"])
         if state.get("voters") != before.get("voters"):
             self._on_line(node, f"The voters are now {text.nodes(state['voters'])}.", "members")
+
+    def _take_commits(self, node: int, first: int, last: int) -> None:
+        indexes = range(max(first, last - MAX_ENTRIES), last + 1)
+        entries = [(index, self.logs[node].get(index, 0)) for index in indexes]
+        names = [
+            self._named(*entry) + SKIPPED * (entry[0] in self._skipped)
+            for entry in entries
+            if self._uncommitted.pop(entry, False) and self.names_commits
+        ]
+        for name in names if len(names) <= MAX_COMMITS else [f"entries {first} to {last}"]:
+            self._on_line(node, f"Node {node} commits {name}.", "commit")
 
     def _take_log(self, node: int, first: int, runs: list[int], begins: bool) -> None:
         log = self.logs[node]

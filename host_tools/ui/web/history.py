@@ -11,19 +11,21 @@ from typing import Any
 Record = list[Any]  # virtual/trace_records.py and `Stage` tell them
 
 PART_S = 20.0  # of the run in one part
-KEEPS_S = 900.0
+MAX_RECORDS = 300_000  # of all closed parts. A page holds a third more (model.js).
 CLOSED_BYTES = 24 << 20  # of all closed parts, packed
 
 
 class History:
     """Parts, each of which begins with all that it takes to go on from there.
 
-    So the oldest can be dropped. begun: ms since 1970, from which records count.
+    So the oldest can be dropped, and a page then says so.
+    begun: ms since 1970, from which records count.
     """
 
     def __init__(self) -> None:
         self.begun = time.time_ns() // 1_000_000
         self._closed: deque[bytes] = deque()
+        self._counts: deque[int] = deque()  # of the records in each
         self._open: list[str] = []
         self._opened = time.monotonic()
 
@@ -39,12 +41,14 @@ class History:
         return time.monotonic() - self._opened > PART_S
 
     def begin_part(self) -> None:
-        """Whoever calls this tells everything once more."""
-        self._closed.append(_packed(self._text()))
+        """Whoever calls this tells the record `b`, and then everything once more."""
+        records = json.loads(self._text())
+        self._closed.append(_packed(records))
+        self._counts.append(len(records))
         self._open, self._opened = [], time.monotonic()
-        most = int(KEEPS_S / PART_S)
-        while len(self._closed) > most or sum(map(len, self._closed)) > CLOSED_BYTES:
+        while sum(self._counts) > MAX_RECORDS or sum(map(len, self._closed)) > CLOSED_BYTES:
             self._closed.popleft()
+            self._counts.popleft()
 
     def _text(self) -> str:
         return f"[{','.join(self._open)}]"
@@ -55,21 +59,20 @@ class History:
 
     def packed(self) -> list[str]:
         """The same for a page that is kept: zlib, in base64."""
-        parts = [*self._closed, _packed(self._text())]
+        parts = [*self._closed, _packed(json.loads(self._text()))]
         return [base64.b64encode(part).decode() for part in parts]
 
 
 def packed(records: list[Record]) -> str:
     """As a part of `History.packed`."""
-    return base64.b64encode(_packed(_json(records))).decode()
+    return base64.b64encode(_packed(records)).decode()
 
 
-def _packed(text: str) -> bytes:
+def _packed(records: list[Record]) -> bytes:
     """The records by their kinds, and before them the letters of these in the order that they had.
 
     So alike ones stand together, and take an eighth less.
     """
-    records = json.loads(text)
     kinds = "".join(record[0] for record in records)
     return zlib.compress(_json([kinds, *sorted(records, key=itemgetter(0))]).encode(), 9)
 

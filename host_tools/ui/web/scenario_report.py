@@ -10,8 +10,12 @@ STEPS, ENTRIES = 20, 8  # the last of each that a report shows
 MAX_CELL = 24
 
 
-def as_page(title: str, records: list[Record], scenes: page.Scenes = ()) -> str:
-    return page.made(title, [packed(narrated(records)[0])], scenes=scenes)
+def as_page(
+    title: str, records: list[Record], scenes: page.Scenes | None = None, failure: str = ""
+) -> str:
+    """failure: what has gone wrong, if it is a failed test's."""
+    run = [packed(narrated(records)[0])]
+    return page.made(title, run, scenes=scenes, heading=title, failure=failure)
 
 
 def as_text(records: list[Record]) -> str:

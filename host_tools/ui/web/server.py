@@ -29,7 +29,11 @@ DEEDS = (
     "kill", "start", "pause", "resume", "timeout", "cut", "sever", "world", "put", "transfer",
     "add", "remove", "aim", "plug", "input",
 )  # fmt: skip
-SCENE_LINKS = [(title, f"scene-{scene.__name__}") for title, scene in scenes.SCENES.items()]
+PLACES = {title: f"scene-{scene.__name__}" for title, scene in scenes.SCENES.items()}
+SCENE_LINKS = {
+    section: [(title, PLACES[title]) for title in titles]
+    for section, titles in scenes.SECTIONS.items()
+}
 NO_PAGE = b"There is nothing here: use the whole address that `raftctl view` has printed.\n"
 
 
@@ -97,12 +101,10 @@ class Pages:
             if request.headers.get("Origin") in origins:
                 return None
             return _response(HTTPStatus.FORBIDDEN, "text/plain", NO_PAGE)
-        for title, scene_place in SCENE_LINKS:
+        for title, scene_place in PLACES.items():
             if place == scene_place:
                 records = scenes.play(scenes.SCENES[title]).recording.records()
-                shown = as_page(
-                    title, records, [("Back to the live cluster", "raft"), *SCENE_LINKS]
-                )
+                shown = as_page(title, records, SCENE_LINKS)
                 return _response(HTTPStatus.OK, "text/html", shown.encode())
         if place == "" and self._owner:
             return _response(HTTPStatus.OK, "text/html", owners_page.for_view().encode())

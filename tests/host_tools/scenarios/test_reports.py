@@ -10,9 +10,10 @@ import sys
 import pytest
 
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
-from host_tools.scenarios import Scenario, recording, scenes
+from host_tools.scenarios import PlainRaft, Scenario, recording, scenes
 from host_tools.ui.web.feed import Feed, narrated
 from host_tools.ui.web.scenario_report import as_text
+from raft.consensus.raft import Raft
 from tests.support.runner.needs import need_micropython
 
 FAILING = """
@@ -27,6 +28,10 @@ def test_fails():
 
 def test_passes():
     Scenario(3).elect(2)
+
+class TestTwin:
+    def test_fails(self):
+        assert Scenario(3).elect(2).term == 7
 
 def test_has_no_scenario():
     assert False
@@ -44,11 +49,14 @@ def test_a_failed_test_ends_with_its_steps_its_logs_and_a_page(tmp_path):
 
     report = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stdout
 
-    assert report.count("- Scenario -") == 1
+    assert report.count("- Scenario -") == 2
     assert re.search(r"Node 1 leads in term 1\.(?s:.*)\nentry 2 +t1  x=1 +- +-\n", report)
     pages = sorted((tmp_path / "build" / "scenarios").iterdir())
-    assert re.findall(r"-m webbrowser (\S+)", report) == [page.as_uri() for page in pages]
-    assert len(pages) == 2
+    assert sorted(re.findall(r"-m webbrowser (\S+)", report)) == [page.as_uri() for page in pages]
+    texts = [page.read_text("utf-8") for page in pages]
+    none, twin, first = sorted(re.search('"failure">([^<]*)', text)[1] for text in texts)
+    assert none == "" and first.startswith("test_mine.py:9: assert s[1].committed\nAssertionError")
+    assert "assert 1 == 7" in twin
 
 
 def test_micropython_plays_all_scenes_in_its_default_heap():
@@ -74,6 +82,12 @@ def test_each_vote_and_a_commit_under_a_later_term_get_a_line():
     assert lines(s).count(votes) == 2 and "Node 1 commits entry 2 (x=1)." in lines(s)
 
 
+def test_many_entries_that_commit_at_once_get_one_line():
+    commits = [line for line in lines(scenes.play(scenes.SCENES["Figure 7"])) if "commits" in line]
+
+    assert commits == ["Node 1 commits entries 1 to 11."]
+
+
 def test_a_handover_is_told_as_one():
     s = Scenario(3)
     s.elect(1)
@@ -81,6 +95,37 @@ def test_a_handover_is_told_as_one():
     s.deliver_all()
 
     assert "Node 2 stands for election in term 2 as node 1 hands over" in "".join(lines(s))
+
+
+def test_a_leader_without_a_majority_says_so_and_a_deposed_or_restarted_one_does_not():
+    s = Scenario(3)
+    s.elect(1)
+    s.isolate(1)
+    s.elect(2)
+    s.heal()
+    s.beat(2)
+    s.restart(2)
+    s.elect(3)
+    s.isolate(3)
+    s.run(700)
+
+    steps_down = "Node 3 steps down in term 3: it hears from no majority."
+    assert [line for line in lines(s) if "steps down" in line] == [steps_down]
+
+
+@pytest.mark.parametrize(("core", "words"), [(Raft, "wouldn't elect"), (PlainRaft, "refuses")])
+def test_only_a_vote_is_called_refused_and_not_a_pre_vote(core, words):
+    s = Scenario(3, core)
+    s.isolate(3)
+    s.elect(1)
+    s.heal()
+    s.crash(1)
+    for _ in range(2):  # The first attempt only brings node 3 to the present term.
+        s.timeout(3)
+        s.deliver_all()
+
+    older = [line for line in lines(s) if "log is older" in line]
+    assert older and all(line.startswith(f"Node 2 {words} node 3") for line in older)
 
 
 def test_a_client_that_asks_the_other_side_again_is_told():

@@ -26,8 +26,10 @@ PRINTED = {
 ASKS = "n2 it hears no leader for 1312 ms, and asks who would vote for it"
 STANDS = "n2 it stands for election in term 5, with 1 of 3 votes"
 VOTES = "n1 it votes for node 2, which now has 2 of 3 votes"
-REFUSES = "n3 it refuses node 2 a vote in term 5: the candidate's log is older"
+REFUSES = "n3 it wouldn't elect node 2 in term 5: the candidate's log is older"
 LEADS = "n2 it leads in term 5"
+STEPS_DOWN = "it steps down in term 4: it hears from no majority"
+WAITS = "it waits for a leader in term 4"
 FOLLOW = [f"n{node} it follows node 2 in term 5" for node in (1, 3)]
 
 
@@ -101,7 +103,7 @@ def test_a_line_whose_cause_is_on_no_watched_board_is_only_late():
     ]
 
 
-def test_a_board_that_stays_without_a_leader_says_so_and_one_that_resigns_at_once():
+def test_a_board_that_stays_without_a_leader_says_so_and_one_that_steps_down_at_once():
     monitor = Monitor()
     monitor.hear(2, "stat role=leader leader=2 term=4")
     monitor.items.clear()
@@ -109,8 +111,34 @@ def test_a_board_that_stays_without_a_leader_says_so_and_one_that_resigns_at_onc
     monitor.hear(2, "follower last=9 term=4", PRINTED[2][0])
     monitor.wait(HOLD_S)
 
-    waits = "it waits for a leader in term 4"
-    assert monitor.sentences() == [f"n2 {waits}", ASKS, f"n1 {waits}"]
+    assert monitor.sentences() == [f"n2 {STEPS_DOWN}", ASKS, f"n1 {WAITS}"]
+
+
+@pytest.mark.parametrize(
+    "cause",
+    [
+        "stuck cause=no_commit",
+        "old_copy last=9 peer=1",
+        "members index=9 others= voters=1,3",
+        "boot cluster=garden interpreter=micropython",
+    ],
+)
+def test_a_leader_that_stops_for_another_cause_does_not_blame_the_majority(cause):
+    monitor = Monitor()
+    monitor.hear(2, "stat role=leader leader=2 term=4", cause, "follower last=9 term=4")
+
+    assert monitor.screen()[: monitor.screen().index("")][-1].endswith(WAITS)
+
+
+@pytest.mark.parametrize("is_late", [False, True])
+def test_a_refused_pre_vote_is_no_refused_vote_whenever_the_candidates_lines_arrive(is_late):
+    monitor, refusal = Monitor(), PRINTED[3][0]
+    monitor.hear(2, *PRINTED[2][: 2 * (not is_late)])
+    monitor.hear(3, "stat role=follower leader=0 term=4", refusal, "follower term=5", refusal)
+    monitor.hear(2, *PRINTED[2][: 2 * is_late])
+
+    refused = "n3 it refuses node 2 a vote in term 5: the candidate's log is older"
+    assert [row for row in monitor.sentences() if "older" in row] == [REFUSES, refused]
 
 
 def test_a_handover_is_named_as_the_cause():

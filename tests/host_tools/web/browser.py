@@ -66,13 +66,35 @@ class Browser:
 
     def choose(self, selector: str) -> int:
         """Select the first node that matches, wait for its buttons, and return its id."""
-        element = self.one(selector)
-        node = int(element.get_attribute("data-node") or 0)
+        node = int(self.wait(lambda: self.all(selector)[0].get_attribute("data-node")))
         # After an election, the node that was selected before can match. A click deselects it.
         if not self.all(f".node.chosen[data-node='{node}']"):
-            element.click()
+            self.wait(lambda: self.all(f".node[data-node='{node}'] .body")[0].click() or True)
         self.wait(lambda: self.text("#chosen h2").startswith(f"Node {node}: "))
         return node
+
+    def use_laptop(self) -> None:
+        """The part of a screen of 1366 by 768 that a browser leaves to the page."""
+        size = {"width": 1366, "height": 650, "deviceScaleFactor": 1, "mobile": False}
+        self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", size)
+
+    def is_on_screen(self, selector: str) -> bool:
+        """Whether all of these can be seen down to their lower edges, without scrolling."""
+        script = """
+            const all = [...document.querySelectorAll(arguments[0])];
+            const isAtTop = !document.querySelector("main").scrollTop;
+            return all.length > 0 && isAtTop && all.every((one) => {
+              const { left, width, bottom } = one.getBoundingClientRect();
+              return one.contains(document.elementFromPoint(left + width / 2, bottom - 2));
+            });
+        """
+        return bool(self.driver.execute_script(script, selector))
+
+    def go_to(self, ms: int) -> None:
+        """Pause at that time of the run."""
+        script = "const at = document.getElementById('time'); at.value = arguments[0]; at.oninput()"
+        self.wait(lambda: self.text("#clock"))  # The line has its length by then.
+        self.driver.execute_script(script, ms)
 
     def frame(self) -> None:
         """Until the ring has been drawn again."""

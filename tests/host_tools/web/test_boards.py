@@ -81,6 +81,12 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
             browser.one(f".node.follower[data-node='{first}']")
             # Its first lines may come before its port is listened to again.
             browser.wait(lambda: f"Node {first}: it has " in browser.text("#events"))
+
+            # Both followers fail, and the leader says why it gives up.
+            last = agreed(browser, boards)
+            for board in {*boards} - {boards[last - 1]}:
+                board.unplug()
+            browser.wait(lambda: f"Node {last} steps down in term" in browser.text("#events"))
             assert browser.errors() == []
 
 
@@ -124,7 +130,7 @@ def test_a_board_of_another_cluster_is_no_part_of_the_picture(tmp_path: Path) ->
             listening = asyncio.create_task(boards.listen())
             with suppress(TimeoutError):
                 async with asyncio.timeout(patience_s):
-                    while len(told) < 3:
+                    while len(told) < 4:
                         await asyncio.sleep(0.01)
             listening.cancel()
         os.close(ours)
@@ -133,4 +139,4 @@ def test_a_board_of_another_cluster_is_no_part_of_the_picture(tmp_path: Path) ->
     asyncio.run(hear("308398000002", 1))
     assert told == []
     asyncio.run(hear("308398000001", PATIENCE_S))
-    assert told == [{"role": "leader", "term": 4, "leader": 1}, "leader", "stopped"]
+    assert told == ["board", {"role": "leader", "term": 4, "leader": 1}, "leader", "stopped"]

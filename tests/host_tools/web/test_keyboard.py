@@ -139,11 +139,13 @@ def test_a_write_the_network_and_members(browser: Browser, typist: Typist) -> No
 
 
 def test_a_scene_is_played(browser: Browser, typist: Typist) -> None:
-    typist.go_to("#scene-list a")
+    typist.go_to("#scenes summary")
     typist.press(Keys.ENTER)
-    browser.wait(lambda: "Nodes 2 and 3 time out together" in browser.text("#caption"))
+    title = typist.go_to("#scene-list a").text
+    typist.press(Keys.ENTER)
+    browser.wait(lambda: browser.text("#title") == title and browser.text("#caption"))
 
-    typist.go_to("#scene-list a")
+    typist.go_to("#back-to-live")
     typist.press(Keys.ENTER)
     browser.one(".live-page .node.leader")
 

@@ -8,12 +8,9 @@ from tests.host_tools.web.viewed import viewed
 
 pytestmark = pytest.mark.slow
 
-IS_ALL_VISIBLE = """
-    const footer = document.querySelector("footer").getBoundingClientRect().top;
-    const boxes = [...document.querySelectorAll("#caption, #logs .row")];
-    const texts = [...document.querySelectorAll(".cell b")];
-    const cut = texts.filter((b) => b.scrollWidth > b.clientWidth);
-    return boxes.every((box) => box.getBoundingClientRect().bottom <= footer) && !cut.length;
+CUT_TEXTS = """
+    const texts = [...document.querySelectorAll(".cell b, .cell i")];
+    return texts.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.textContent);
 """
 
 
@@ -21,10 +18,20 @@ IS_ALL_VISIBLE = """
 def view(tmp_path_factory):
     """Its live cluster has a single node."""
     with opened() as browser, viewed(tmp_path_factory.mktemp("view"), "--nodes", "1") as address:
-        size = {"width": 1366, "height": 650, "deviceScaleFactor": 1, "mobile": False}
-        browser.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", size)
+        browser.use_laptop()
         yield browser, address
         assert browser.errors() == []
+
+
+def test_the_list_is_grouped_by_the_papers_sections_and_fits_the_screen(view):
+    browser, address = view
+    browser.driver.get(address)
+
+    browser.one("#scenes summary").click()
+
+    groups = [group.text.split("\n") for group in browser.all("#scene-list div")]
+    assert groups == [[section, *titles] for section, titles in scenes.SECTIONS.items()]
+    assert browser.is_on_screen("#scene-list a")
 
 
 @pytest.mark.parametrize("title", scenes.SCENES)
@@ -32,16 +39,17 @@ def test_each_caption_is_visible_beside_a_chosen_node_and_the_end_is_marked(view
     browser, address = view
     records = scenes.play(scenes.SCENES[title]).recording.records()
     browser.driver.get(address)
+    browser.one("#scenes summary").click()
     browser.driver.find_element("link text", title).click()
-    browser.choose(".node[data-node='5']")
-    go_to = (
-        "const line = document.getElementById('time'); line.value = arguments[0]; line.oninput()"
-    )
+    browser.choose(".node[data-node='2']")
+    assert browser.text("#title") == title
 
     for at, caption in [record[1:3] for record in records if record[0] == "a" and record[3]]:
-        browser.driver.execute_script(go_to, at + 1)
+        browser.go_to(at + 1)
         browser.wait(lambda caption=caption: browser.text("#caption") == caption)
-        assert browser.driver.execute_script(IS_ALL_VISIBLE) and not browser.one("#end").text
+        assert browser.is_on_screen("#title, #caption, #logs .row, #events li:first-child")
+        assert not browser.driver.execute_script(CUT_TEXTS)
+        assert at == records[-1][1] or not browser.one("#end").text
 
-    browser.driver.execute_script(go_to, records[-1][1])
+    browser.go_to(records[-1][1])
     browser.wait(lambda: "The end" in browser.one("#end").text)

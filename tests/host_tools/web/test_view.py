@@ -122,7 +122,6 @@ def test_a_line_that_is_drawn_cuts_the_links_that_it_crosses(browser: Browser) -
     line.click_and_hold().move_by_offset(width * 2 // 3, 0).release().perform()
 
     browser.wait(lambda: len(browser.all(".link.cut")) == 4)
-    browser.one("#network summary").click()
     browser.press("Mend all links")
     browser.wait(lambda: not browser.all(".link.cut"))
 
@@ -168,8 +167,7 @@ def test_a_write_on_a_leader_that_is_cut_off_stays_there(tmp_path):
 def test_housekeeping_is_narrow_and_all_logs_fit_a_laptop(browser: Browser) -> None:
     cells = """return [...document.querySelectorAll("#logs [data-node='1'] .cell:has(b)")]
         .map((cell) => [cell.innerText.split("\\n")[0], cell.title, cell.offsetWidth])"""
-    size = {"width": 1366, "height": 650, "deviceScaleFactor": 1, "mobile": False}
-    browser.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", size)
+    browser.use_laptop()
     try:
         browser.one("#logs [data-node='1'] .cell.narrow")
         found = browser.wait(lambda: browser.driver.execute_script(cells))
@@ -187,9 +185,10 @@ def test_a_page_that_is_left_open_forgets_the_oldest(browser: Browser) -> None:
     script = """
         const [done] = arguments;
         import("view/model.js").then(({ Run }) => {
-          const run = new Run();
+          const run = new Run(400000);
           for (let i = 1; i <= 200000; i++) {
             run.take([
+              ...i % 5000 ? [] : [["b", i]],
               ["s", i, 1, { role: "leader", term: 1, commit: i, last: i }],
               ["e", i, i, 1, `put k ${i}`, 2],
               ["l", i, 1, i, [1, 1], false],
@@ -197,13 +196,13 @@ def test_a_page_that_is_left_open_forgets_the_oldest(browser: Browser) -> None:
           }
           const commits = [run.end, run.begin + 9, run.end].map(
             (time) => run.at(time).nodes.get(1).commit);
-          done([run.records.length, run.texts.size, run.begin + 9, ...commits]);
+          done([run.isCut, run.records.length, run.texts.size, run.begin + 9, ...commits]);
         });
     """
     browser.driver.set_script_timeout(60)
-    records, texts, early, *commits = browser.driver.execute_async_script(script)
+    is_cut, records, texts, early, *commits = browser.driver.execute_async_script(script)
 
-    assert records <= 400_000 and texts < 200_000 and early > 10
+    assert is_cut and records <= 400_000 and texts < 200_000 and early > 10
     assert commits == [200_000, early, 200_000]
 
 
@@ -213,6 +212,8 @@ def test_a_run_is_kept_as_a_page_that_plays_by_itself(tmp_path: Path) -> None:
         with viewed(tmp_path, "--nodes", "3", "--slow", "2", "--record", str(file)) as address:
             browser.driver.get(address)
             leader = browser.leader()
+            browser.press("Write")
+            browser.wait(lambda: "lamp on" in browser.text("#values"))
             assert not is_wider(browser)
             assert browser.errors() == []
         browser.wait(lambda: browser.text("#headline") == "The view has ended")
@@ -227,6 +228,7 @@ def test_a_run_is_kept_as_a_page_that_plays_by_itself(tmp_path: Path) -> None:
             browser.driver.get(page.as_uri())
 
             browser.wait(lambda: browser.leader() == leader)
+            browser.wait(lambda: "lamp on" in browser.text("#values"))
             assert browser.errors() == []
 
 

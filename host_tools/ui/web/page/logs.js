@@ -1,13 +1,13 @@
 // @ts-check
 // Each node's log as a row of entries, one index below the other.
 
-import { leaderOf, shownNodes } from "view/model.js";
+import { leaderOf, shownNodes, standingOf, styleOf, TONES } from "view/model.js";
 import { isHousekeeping } from "view/words.js";
 
 /** @typedef {import("view/model.js").State} State */
 /** @typedef {import("view/model.js").Node} Node */
 
-const CELL = 76, WIDE = 230, NARROW = 14; // px, each with its gap
+const CELL = 76, SLIM = 52, WIDE = 230, NARROW = 14; // px, each with its gap
 const LETTER = 7.6, PADDING = 16;
 const NAME = 80;
 const REPEATED = "a check of the leader's majority";
@@ -21,7 +21,7 @@ export function made(name, style, text = "") {
 }
 
 /** @param {string} text without the word that most begin with */
-const short = (text) => text.replace(/^put (\S+) /, "$1=").replace(/^members .*/, "config");
+const short = (text) => text.replace(/^put /, "").replace(/^members .*/, "config");
 
 /** @param {HTMLElement} cell @param {number} width with the gap */
 function sized(cell, width) {
@@ -31,10 +31,11 @@ function sized(cell, width) {
 }
 
 export class Logs {
-  /** @param {HTMLElement} root @param {Map<string, [string, number]>} texts */
-  constructor(root, texts) {
+  /** @param {HTMLElement} root @param {Map<string, [string, number]>} texts @param {Set<number>} skipped */
+  constructor(root, texts, skipped) {
     this._root = root;
     this._texts = texts;
+    this._skipped = skipped;
     /** @type {Map<number, [string, HTMLElement]>} */
     this._rows = new Map();
     this._head = "";
@@ -53,11 +54,12 @@ export class Logs {
     const leader = leaderOf(state);
     for (const node of nodes) {
       const match = leader?.match?.[node.id];
+      const standing = standingOf(node, state);
       const key = JSON.stringify([node.log, node.commit, node.last, node.snapshot, node.life,
-        node.role, match, this._texts.size]);
+        node.role, standing, match, this._texts.size, this._skipped.size]);
       const known = this._rows.get(node.id);
       if (known?.[0] === key) continue;
-      const row = this._rowOf(node, columns, match);
+      const row = this._rowOf(node, standing, columns, match);
       if (known) known[1].replaceWith(row);
       else this._root.append(row);
       this._rows.set(node.id, [key, row]);
@@ -77,7 +79,7 @@ export class Logs {
       const texts = nodes.flatMap((node) => this._textOf(node, index) ?? []);
       const isNarrow = texts.length > 0 && texts.every(isHousekeeping);
       const needed = PADDING + LETTER * Math.max(0, ...texts.map((text) => short(text).length));
-      const width = isNarrow ? NARROW : Math.ceil(Math.min(WIDE, Math.max(CELL, needed)));
+      const width = isNarrow ? NARROW : Math.ceil(Math.min(WIDE, Math.max(this._skipped.has(index) ? CELL : SLIM, needed)));
       if (room < width && columns.length) return new Map(columns);
       room -= width;
       columns.unshift([index, width]);
@@ -104,11 +106,14 @@ export class Logs {
     return row;
   }
 
-  /** @param {Node} node @param {Map<number, number>} columns @param {number|undefined} match */
-  _rowOf(node, columns, match) {
-    const row = made("div", `row ${node.life} ${node.role}`);
+  /**
+   * @param {Node} node @param {ReturnType<typeof standingOf>} standing
+   * @param {Map<number, number>} columns @param {number|undefined} match
+   */
+  _rowOf(node, standing, columns, match) {
+    const row = made("div", `row ${node.life} ${node.role} ${styleOf(standing)}`);
     row.dataset.node = `${node.id}`;
-    row.append(made("span", "name", `Node ${node.id}`));
+    row.appendChild(made("span", "name")).append(made("b", "", `Node ${node.id}`), made("small", "", standing));
     for (const [index, width] of columns) row.append(sized(this._cellOf(node, index, index === match), width));
     return row;
   }
@@ -125,9 +130,11 @@ export class Logs {
       cell.title = isPacked ? `entry ${index} is in the snapshot` : `entry ${index}: it doesn't tell`;
     } else {
       const text = this._textOf(node, index) ?? "…";
-      cell.classList.add(`t${term % 7}`, isCommitted ? "committed" : "open");
-      cell.append(made("b", "", short(text)), made("i", "", `term ${term}`));
+      const isSkipped = isCommitted && this._skipped.has(index);
+      cell.classList.add(`t${term % TONES}`, isSkipped ? "skipped" : isCommitted ? "committed" : "open");
+      cell.append(made("b", "", short(text)), made("i", "", isSkipped ? "no effect" : `term ${term}`));
       cell.title = `entry ${index}, term ${term}: ${text}; ${isCommitted ? "" : "not "}known to be committed`;
+      if (isSkipped) cell.title += ", but without effect";
     }
     if (isMatch && index) {
       cell.classList.add("match");

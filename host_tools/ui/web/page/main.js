@@ -2,6 +2,7 @@
 // The page: a run that its server tells, or one that was kept.
 
 import { Cards } from "view/cards.js";
+import { drawLegend } from "view/legend.js";
 import { connect, toast } from "view/live.js";
 import { Logs, made } from "view/logs.js";
 import { leaderOf, Run, shownNodes } from "view/model.js";
@@ -14,6 +15,7 @@ import { Ring } from "view/ring.js";
 const PACES = [1, 2, 5, 10, 20, 50, 100];
 const TEXT_MS = 90; // nobody reads faster
 const RUSH_MS = 200; // the same of nodes at full speed, whose logs rush by
+const MAX_RECORDS = 400_000; // of a live run
 const KEYS = [
   ["space or .", "pause, and play"],
   ["← →", "to what happened before, or next"],
@@ -33,7 +35,7 @@ const at = (id) => /** @type {any} */ (document.getElementById(id));
 
 const source = /** @type {HTMLElement} */ (document.documentElement.cloneNode(true)); // for `keep`
 const kept = JSON.parse(at("run").textContent);
-const run = new Run();
+const run = new Run(kept ? Infinity : MAX_RECORDS);
 const player = new Player(run, !kept);
 /** @type {any} a node's id, or a message */
 let chosen = null;
@@ -58,7 +60,8 @@ const act = send && ((name, facts) => {
 });
 const panel = new Panel(run, act);
 const cards = new Cards(at("boards"), act);
-const logs = new Logs(at("logs"), run.texts);
+const logs = new Logs(at("logs"), run.texts, run.skipped);
+drawLegend(at("kinds"));
 const ring = new Ring(at("ring"), {
   node: (id) => {
     chosen = chosen === id ? null : id;
@@ -126,6 +129,7 @@ at("more").onclick = () => {
 at("keep").onclick = keep;
 // After a click, the space bar is the player's again.
 addEventListener("click", (event) => {
+  if (!(/** @type {Element} */ (event.target).closest("#scenes"))) at("scenes").open = false;
   if (event.detail) /** @type {HTMLElement|null} */ (document.activeElement?.closest("button, summary, .node"))?.blur();
 });
 at("ask").onclick = () => at("help").showModal();
@@ -176,6 +180,7 @@ const HANDS = {
   Escape: () => {
     if (document.activeElement?.closest("#chosen")) ring.focus(chosen);
     chosen = null;
+    at("scenes").open = false;
   },
 };
 const followers = () =>

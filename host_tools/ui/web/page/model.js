@@ -9,7 +9,7 @@
  *   link?: string, leader?: number, commit?: number, last?: number, snapshot?: number, timer?: number[]|null,
  *   timerAt: number, match?: Record<string, number>, voters?: number[], others?: number[],
  *   log: Log|null, silentSince?: number|null}} Node
- * @typedef {{at: number, until: number, from: number, to: number, kind: number, isLost: boolean,
+ * @typedef {{at: number, until: number, from: number, to: number, kind: number, isLost: boolean, isWaiting: boolean,
  *   term: number, index: number, logTerm: number, commit: number, ctx: number, entries: number[],
  *   more: number}} Letter
  * @typedef {{key: string, value: string, index: number}} Value
@@ -18,17 +18,16 @@
  * @typedef {{slow: number, delay: number, loss: number, cuts: number[][], own: boolean,
  *   apps?: boolean, advice?: string, scenario?: boolean}} World
  * @typedef {{nodes: Map<number, Node>, world: World, letters: Letter[], values: Map<string, Value>,
- *   boards: Map<number, Board>, leaderless: number|null, scene: string}} State
+ *   boards: Map<number, Board>, pending: [string, number][], leaderless: number|null, scene: string}} State
  * @typedef {{at: number, text: string, node: number, kind: string}} Happening
  */
 
 import { happeningOf } from "view/words.js";
 
+export const TONES = 8; // colours of terms (page.css): as many as the paper's Figure 7 needs
 const LOG_SHOWN = 64; // entries of a log that are kept
 const LEAST_SEEN_MS = 220; // a message is drawn for so long, however fast it was
 const CHECKPOINT = 1500; // records from one copy of the state to the next
-const MOST_HAPPENINGS = 3000;
-const MOST_RECORDS = 400_000; // then the oldest half goes
 
 /** @returns {State} */
 const blank = () => ({
@@ -37,6 +36,7 @@ const blank = () => ({
   letters: [],
   values: new Map(),
   boards: new Map(),
+  pending: [],
   leaderless: 0,
   scene: "",
 });
@@ -79,11 +79,23 @@ export const roleOf = (node) => {
   return typeof node.silentSince === "number" ? "silent" : node.life;
 };
 
-/** @param {Node} node @param {number} time @returns {string} how long it has been silent */
-export const silenceOf = (node, time) => {
-  const s = Math.max(0, Math.floor((time - (node.silentSince ?? time)) / 1000));
-  return s < 120 ? `${s} s` : `${Math.floor(s / 60)} min`;
+/**
+ * Why a node has no vote. Its leader's configuration counts, since its own may lag. Each side of a
+ * partition can have another one.
+ * @param {Node} node @param {State} state @returns {""|"non-voter"|"may not vote"|"no member"|"removed"}
+ */
+export const standingOf = (node, state) => {
+  if (node.role === "out") return "removed";
+  const leader = state.nodes.get(node.leader ?? 0);
+  const judge = [leader?.role === "leader" ? leader : node, node, leaderOf(state)].find((one) => one?.voters?.length);
+  if (judge?.others?.includes(node.id)) return "non-voter";
+  if (judge && !judge.voters?.includes(node.id)) return "no member";
+  return node.role === "learner" ? "may not vote" : "";
 };
+
+/** @param {ReturnType<typeof standingOf>} standing @returns {string} its class in page.css */
+export const styleOf = (standing) =>
+  standing === "removed" || standing === "no member" ? "outside" : standing && "non-voter";
 
 /** @param {State} state @returns {Node[]} members and whoever runs, by id */
 export const shownNodes = (state) => {
@@ -107,15 +119,18 @@ const nodeOf = (state, id) => {
 };
 
 export class Run {
-  constructor() {
+  /** @param {number} maxRecords with more, the oldest half goes */
+  constructor(maxRecords = Infinity) {
+    this._maxRecords = maxRecords;
     /** @type {Entry[]} */
     this.records = [];
     /** @type {Happening[]} */
     this.happenings = [];
     /** @type {Map<string, [string, number]>} what is in an entry, by index and term */
     this.texts = new Map();
-    /** @type {Map<number, number>} by which client an entry is, by index */
-    this.clients = new Map();
+    /** @type {Set<number>} the indexes of committed commands that had no effect */
+    this.skipped = new Set();
+    this.hasValues = false;
     /** @type {{at: number, leader: number, term: number}[]} who led from when on */
     this.reigns = [];
     this.head = blank(); // after all records
@@ -130,6 +145,11 @@ export class Run {
     return this.records.length ? this.records[0][1] : 0;
   }
 
+  /** Whether its first records were dropped. */
+  get isCut() {
+    return this.records[0]?.[0] === "b";
+  }
+
   get end() {
     return this.records.length ? this.records[this.records.length - 1][1] : 0;
   }
@@ -138,7 +158,7 @@ export class Run {
   take(told) {
     const records = typeof told[0] === "string" ? ordered(told) : told;
     for (const record of records) {
-      if (this.records.length % CHECKPOINT === 0) {
+      if (this.records.length % CHECKPOINT === 0 || record[0] === "b") {
         this._copies.push({ place: this.records.length, state: copied(this.head) });
       }
       const happening = happeningOf(record);
@@ -146,8 +166,7 @@ export class Run {
       this._apply(this.head, record, true);
       this.records.push(record);
     }
-    if (this.happenings.length > MOST_HAPPENINGS) this.happenings.splice(0, MOST_HAPPENINGS / 3);
-    if (this.records.length > MOST_RECORDS) this._forget();
+    if (this.records.length > this._maxRecords) this._forget();
   }
 
   /** @param {number} time @returns {number} when the last message before that was under way */
@@ -157,9 +176,11 @@ export class Run {
     return place < 0 ? time : this.records[place][1] + LEAST_SEEN_MS / 2;
   }
 
-  /** The oldest half goes, from one copy of the state on. */
+  /** The oldest half goes. The rest starts with a record "b", so it can be kept by itself. */
   _forget() {
-    const half = Math.floor(this._copies.length / 2);
+    const half = this._copies.findIndex(({ place }) =>
+      2 * place >= this.records.length && this.records[place][0] === "b");
+    if (half < 0) return;
     const place = this._copies[half].place;
     this._copies = this._copies.slice(half).map((c) => ({ ...c, place: c.place - place }));
     this.records = this.records.slice(place);
@@ -167,11 +188,12 @@ export class Run {
     if (this._place === 0) this.shown = copied(this._copies[0].state);
     this.reigns = this.reigns.filter((_, i) =>
       (this.reigns[i + 1]?.at ?? Infinity) > this.begin);
+    this.happenings = this.happenings.filter((happening) => happening.at >= this.begin);
     const oldest = Math.min(...[...this.head.nodes.values()].map((n) => n.log?.first ?? Infinity));
     for (const key of this.texts.keys()) {
       if (Number(key.split(".")[0]) < oldest) this.texts.delete(key);
     }
-    for (const index of this.clients.keys()) if (index < oldest) this.clients.delete(index);
+    for (const index of this.skipped) if (index < oldest) this.skipped.delete(index);
   }
 
   /** @param {number} time @returns {State} as it was then */
@@ -203,10 +225,10 @@ export class Run {
     else if (what === "m") {
       if (isNew) state.letters = state.letters.filter((letter) => letter.until > at);
       state.letters.push(letterOf(at, rest));
-    } else if (what === "e") {
-      this.texts.set(`${rest[0]}.${rest[1]}`, [rest[2], rest[3]]);
-      this.clients.set(rest[0], rest[3]);
-    } else if (what === "n") {
+    } else if (what === "e") this.texts.set(`${rest[0]}.${rest[1]}`, [rest[2], rest[3]]);
+    else if (what === "x") this.skipped.add(rest[0]);
+    else if (what === "q") state.pending = rest[0];
+    else if (what === "n") {
       const node = nodeOf(state, rest[0]);
       [node.life, node.why, node.silentSince] = rest.slice(1);
       if (node.life === "down" || node.life === "silent") {
@@ -218,6 +240,7 @@ export class Run {
     else if (what === "h") state.boards.set(rest[0], { ...state.boards.get(rest[0]), ...rest[1] });
     else if (what === "k") {
       const [key, value, index] = rest;
+      this.hasValues = true;
       if (value === null) state.values.delete(key);
       else state.values.set(key, { key, value, index });
     } else if (what === "a" && rest[1]) state.scene = rest[0];
@@ -266,6 +289,7 @@ function letterOf(at, told) {
   return {
     at, from, to, kind, term, index, logTerm, commit, ctx, entries, more,
     isLost: ms < 0,
-    until: at + Math.max(Math.abs(ms), LEAST_SEEN_MS),
+    isWaiting: ms === null,
+    until: ms === null ? Infinity : at + Math.max(Math.abs(ms), LEAST_SEEN_MS),
   };
 }

@@ -2,9 +2,8 @@
 // What stands beside the ring: the node or message that was chosen, and what can be done.
 
 import { isThere, leaderOf, roleOf, shownNodes } from "view/model.js";
-import { fieldsOf, LEGEND, sentenceOf } from "view/words.js";
+import { durationOf, fieldsOf, sentenceOf } from "view/words.js";
 import { made } from "view/logs.js";
-import { shapeOf, svg } from "view/ring.js";
 import { toast } from "view/live.js";
 
 /** @typedef {import("view/model.js").State} State */
@@ -76,14 +75,6 @@ export class Panel {
     this._act = act;
     /** @type {Map<string, string>} what each part was drawn from */
     this._drawn = new Map();
-    for (const [kind, text] of LEGEND) {
-      const item = made("span", "kind");
-      const picture = svg("svg", { viewBox: "-13 -13 26 26", "aria-hidden": "true" }, item);
-      const letter = svg("g", { class: `letter ${kind} t1` }, picture);
-      svg("path", { d: shapeOf(kind) }, letter);
-      item.append(text);
-      at("kinds").append(item);
-    }
   }
 
   /** @param {State} state @param {number} time @param {unknown} chosen */
@@ -100,7 +91,15 @@ export class Panel {
     this._once("world", JSON.stringify(state.world), () => this._drawWorld(state));
     this._once("values", [...state.values.values()].map((v) => `${v.key} ${v.value} ${v.index}`)
       .join("\n"), () => this._drawValues(state));
-    const events = this._run.happenings.filter((h) => h.at <= time).slice(-EVENTS);
+    at("store").classList.toggle("used", this._run.hasValues);
+    const pending = state.pending.map(([doing, since]) => `${doing}: no reply for ${durationOf(time - since)}`);
+    this._once("pending", pending.join("\n"), () =>
+      at("pending").replaceChildren(...pending.map((text) => made("li", "", text))));
+    const missing = `This run is too long to keep: its first ${durationOf(this._run.begin)} are missing.`;
+    this._once("missing", this._run.isCut ? missing : "", () =>
+      at("missing").textContent = this._run.isCut ? missing : "");
+    const end = this._run.happenings.findLastIndex((h) => h.at <= time) + 1;
+    const events = this._run.happenings.slice(Math.max(0, end - EVENTS), end);
     const last = events[events.length - 1];
     this._once("events", `${events.length} ${last?.at} ${last?.text}`, () => {
       at("events").replaceChildren(...events.reverse().map((h) => made("li", h.kind, h.text)));
@@ -148,6 +147,7 @@ export class Panel {
       facts.push([`entry ${index}`, `${text ?? "…"}, of term ${term}`]);
     });
     if (letter.isLost) facts.push(["lost", "it never arrives"]);
+    if (letter.isWaiting) facts.push(["waiting", "the run ends before it is delivered"]);
     box.append(table(facts));
   }
 
@@ -215,9 +215,8 @@ export class Panel {
     const values = [...state.values.values()].sort((a, b) => b.index - a.index).slice(0, VALUES);
     at("values").tBodies[0].replaceChildren(...values.map(({ key, value, index }) => {
       const row = made("tr", "");
-      const by = this._run.clients.get(index);
       row.append(made("td", "", key), made("td", "", value.replace(/(?<=^.{120}).+/su, "…")),
-        made("td", "", index ? `entry ${index}${by ? `, by client ${by}` : ""}` : ""));
+        made("td", "", index ? `entry ${index}` : ""));
       return row;
     }));
   }

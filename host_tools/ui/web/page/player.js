@@ -1,6 +1,8 @@
 // @ts-check
 // Which time is shown: now, or any that was; and the line on which one goes there.
 
+import { TONES } from "view/model.js";
+
 /** @typedef {import("view/model.js").Run} Run */
 
 const LAG_MS = 180; // behind what happens now, so that all of it has come
@@ -125,7 +127,7 @@ export class Player {
     this._run.reigns.forEach((reign, i) => {
       const [from, to] = [Math.max(0, x(reign.at)), x(this._run.reigns[i + 1]?.at ?? end)];
       if (!reign.leader) return;
-      pen.fillStyle = style.getPropertyValue(`--t${reign.term % 7}`);
+      pen.fillStyle = style.getPropertyValue(`--t${reign.term % TONES}`);
       pen.fillRect(from, 4, Math.max(1, to - from - 1), height - 8);
       if (to - from > 46) {
         pen.fillStyle = style.getPropertyValue("--on-term");

@@ -1,8 +1,8 @@
 // @ts-check
 // The nodes in a ring, their links, and the messages on their way.
 
-import { isThere, roleOf, shownNodes, silenceOf } from "view/model.js";
-import { kindOf, sentenceOf } from "view/words.js";
+import { isThere, roleOf, shownNodes, standingOf, styleOf, TONES } from "view/model.js";
+import { durationOf, kindOf, sentenceOf } from "view/words.js";
 
 /** @typedef {import("view/model.js").State} State */
 /** @typedef {import("view/model.js").Node} Node */
@@ -12,12 +12,15 @@ import { kindOf, sentenceOf } from "view/words.js";
  *   letter: (letter: Letter) => void, cut: (pairs: [number, number][]) => void}} Hands */
 
 const NS = "http://www.w3.org/2000/svg";
-const CENTRE = { x: 320, y: 304 };
-const RADIUS = 196;
+// The nodes stand on an ellipse. In a low window, their labels stand beside them and not below.
+const TALL = { name: "tall", width: 640, height: 600, y: 304, rx: 231, ry: 196 };
+const WIDE = { name: "wide", width: 900, height: 440, y: 240, rx: 250, ry: 148 };
+export const CROWN = "M-17-63-20-81-9-73 0-86 9-73 20-81 17-63z";
 const BODY = 40;
 const TIMER = 49;
 const ROUND = 2 * Math.PI * TIMER;
 const ASIDE = 9; // how far from the link a message travels, so that two ways don't meet
+const WAITING = 0.3; // of its way, where a message stays that is never delivered
 const CLICK = 6; // a shorter stroke is a click
 
 /** @type {Record<string, string>} */
@@ -29,6 +32,9 @@ const SHAPES = {
   beat: "M-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0z",
   ack: "M-5 0a5 5 0 1 0 10 0a5 5 0 1 0-10 0z",
   refusal: "M-8-5-5-8 0-3 5-8 8-5 3 0 8 5 5 8 0 3-5 8-8 5-3 0z",
+  forward: "M0-11 11 0 0 11-11 0z",
+  read: "M-10 0Q0-11 10 0Q0 11-10 0zM-2 0a2 2 0 1 0 4 0a2 2 0 1 0-4 0z",
+  handover: "M-9 8-11-6-5 0 0-10 5 0 11-6 9 8z",
   snapshot: "M-11-8H11V8H-11zM-11-2H11M-11 3H11",
 };
 
@@ -71,13 +77,18 @@ export class Ring {
     /** @type {Map<string, SVGElement>} */
     this._lines = new Map();
     this._shown = "";
+    this._layout = TALL;
+    new ResizeObserver(([{ contentRect: box }]) => {
+      const scale = (/** @type {typeof TALL} */ one) => Math.min(box.width / one.width, box.height / one.height);
+      this._layout = scale(WIDE) > scale(TALL) ? WIDE : TALL;
+    }).observe(root);
     this._watchStrokes();
   }
 
   /** @param {State} state @param {number} time @param {unknown} chosen a node's id or a letter */
   draw(state, time, chosen) {
     const nodes = shownNodes(state);
-    const shown = nodes.map((node) => node.id).join(" ");
+    const shown = `${this._layout.name} ${nodes.map((node) => node.id)}`;
     if (shown !== this._shown) {
       this._shown = shown;
       this._lay(nodes);
@@ -90,6 +101,9 @@ export class Ring {
 
   /** @param {Node[]} nodes */
   _lay(nodes) {
+    const { name, width, height, y, rx, ry } = this._layout;
+    set(this._root, "viewBox", `${-width / 2} ${-y} ${width} ${height}`);
+    set(this._root, "class", name);
     this._places.clear();
     for (const group of [this._links, this._nodes]) group.replaceChildren();
     this._drawn.clear();
@@ -97,8 +111,8 @@ export class Ring {
     nodes.forEach((node, i) => {
       const angle = (2 * Math.PI * i) / nodes.length - Math.PI / 2;
       this._places.set(node.id, {
-        x: CENTRE.x + (nodes.length > 1 ? RADIUS * 1.18 * Math.cos(angle) : 0),
-        y: CENTRE.y + (nodes.length > 1 ? RADIUS * Math.sin(angle) : 0),
+        x: nodes.length > 1 ? rx * Math.cos(angle) : 0,
+        y: nodes.length > 1 ? ry * Math.sin(angle) : 0,
       });
     });
     for (const a of nodes) {
@@ -126,9 +140,12 @@ export class Ring {
     svg("circle", { r: BODY, class: "body" }, group);
     svg("text", { y: 1, class: "id" }, group).textContent = `${id}`;
     svg("text", { y: 19, class: "term" }, group);
-    svg("text", { y: TIMER + 19, class: "role" }, group);
-    svg("text", { y: TIMER + 35, class: "vote" }, group);
-    svg("path", { d: "M-17-63-20-81-9-73 0-86 9-73 20-81 17-63z", class: "crown" }, group);
+    const side = this._layout === TALL ? 0 : x < -1 ? -1 : 1;
+    const top = !side ? TIMER + 19 : y < -140 ? -34 : y > 100 ? 22 : -4;
+    const label = { x: side * (TIMER + 10), style: `text-anchor: ${["end", "middle", "start"][side + 1]}` };
+    svg("text", { ...label, y: top, class: "role" }, group);
+    svg("text", { ...label, y: top + (side ? 20 : 16), class: "vote" }, group);
+    svg("path", { d: CROWN, class: "crown" }, group);
     group.addEventListener("click", () => this._hands.node(id));
     group.addEventListener("keydown", (event) => {
       if (event.key !== "Enter" && event.key !== " ") return;
@@ -150,18 +167,20 @@ export class Ring {
     const [, timer, , , term, role, vote] = group.children;
     const isUp = isThere(node);
     const name = roleOf(node);
-    const isVoter = node.voters?.includes(node.id) ?? true;
+    const standing = standingOf(node, state);
+    const isIdle = ["follower", "learner", "out"].includes(name);
     const what = name === "precandidate" ? "asks around"
-      : name === "silent" ? `silent for ${silenceOf(node, time)}` : name;
+      : name === "silent" ? `silent for ${durationOf(time - (node.silentSince ?? time))}`
+      : (isIdle && standing) || name;
     const knownTerm = name === "silent" ? undefined : node.term;
-    const tone = knownTerm && node.life !== "down" ? `t${knownTerm % 7}` : "t-none";
-    set(group, "class", `node ${name} ${node.life} ${tone}${isChosen ? " chosen" : ""}`);
+    const tone = knownTerm && node.life !== "down" ? `t${knownTerm % TONES}` : "t-none";
+    set(group, "class", `node figure ${name} ${node.life} ${styleOf(standing)} ${tone}${isChosen ? " chosen" : ""}`);
     write(term, knownTerm === undefined ? "" : `term ${knownTerm}`);
     write(role, what);
-    write(vote, !isUp || node.vote === undefined || !isVoter ? ""
-      : node.vote ? `voted for ${node.vote === node.id ? "itself" : node.vote}` : "no vote yet");
+    write(vote, standing ? (isIdle ? "" : standing) : !isUp || node.vote === undefined ? ""
+      : node.vote ? `voted for ${node.vote === node.id ? "itself" : node.vote}` : "hasn't voted");
     set(group, "aria-label", `Node ${node.id}: ${what}, term ${knownTerm ?? "unknown"}`);
-    const left = isUp || node.life === "paused" ? timeLeft(node, state, time) : 0;
+    const left = (isUp || node.life === "paused") && name !== "out" ? timeLeft(node, state, time) : 0;
     set(timer, "stroke-dasharray", `${(left * ROUND).toFixed(1)} ${ROUND.toFixed(1)}`);
   }
 
@@ -179,7 +198,8 @@ export class Ring {
       if (!from || !to) continue;
       const length = Math.hypot(to.x - from.x, to.y - from.y);
       const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];
-      const share = Math.min(1, Math.max(0, (time - letter.at) / (letter.until - letter.at)));
+      const share = letter.isWaiting ? WAITING
+        : Math.min(1, Math.max(0, (time - letter.at) / (letter.until - letter.at)));
       const way = TIMER + share * (length - 2 * TIMER) * (letter.isLost ? 0.5 : 1);
       const element = this._flying.get(letter) ?? this._layLetter(letter);
       const [x, y] = [from.x + dx * way - dy * ASIDE, from.y + dy * way + dx * ASIDE];
@@ -192,9 +212,10 @@ export class Ring {
   /** @param {Letter} letter */
   _layLetter(letter) {
     const kind = kindOf(letter);
-    const tone = letter.entries.length ? ` t${letter.entries[letter.entries.length - 1] % 7}` : "";
+    const tone = letter.entries.length ? ` t${letter.entries[letter.entries.length - 1] % TONES}` : "";
     // No stop of the Tab key: before that had come past them, there would be others.
-    const element = svg("g", { class: `letter ${kind}${tone}${letter.isLost ? " lost" : ""}`,
+    const fate = letter.isLost ? " lost" : letter.isWaiting ? " waiting" : "";
+    const element = svg("g", { class: `letter sign ${kind}${tone}${fate}`,
       role: "img", "aria-label": sentenceOf(letter) }, this._letters);
     svg("circle", { r: 15, class: "reach" }, element);
     svg("path", { d: shapeOf(kind) }, element);

@@ -15,25 +15,17 @@ export const KINDS = {
   6: ["beat", "tells what is committed"],
   7: ["ack", "has everything up to an entry"],
   8: ["refusal", "lacks what comes before"],
-  9: ["append", "hands over entries that would be lost"],
+  9: ["forward", "hands over entries that would be lost"],
   10: ["snapshot", "brings a piece of the snapshot"],
   11: ["ack", "has a piece of the snapshot"],
   12: ["beat", "trusts its flash again"],
   13: ["ack", "has entries, but lost some before"],
   14: ["refusal", "lacks what comes before, and lost entries"],
-  15: ["ask", "hands over leadership"],
-  16: ["beat", "asks up to where a read must wait"],
-  17: ["ack", "tells up to where a read must wait"],
+  15: ["handover", "hands over leadership"],
+  16: ["read", "asks up to where a read must wait"],
+  17: ["read", "tells up to where a read must wait"],
   18: ["refusal", "tells it that it is no member"],
 };
-
-/** @type {[string, string][]} */
-export const LEGEND = [
-  ["ask pre", "request for a pre-vote"], ["answer pre yes", "pre-vote"],
-  ["ask", "request for a vote"], ["answer yes", "vote"], ["answer no", "no vote"],
-  ["append", "new entries"], ["beat", "heartbeat"], ["ack", "acknowledgement"],
-  ["refusal", "refusal"], ["snapshot", "snapshot"],
-];
 
 /** @param {Letter} letter @returns {string} */
 export function kindOf(letter) {
@@ -78,6 +70,12 @@ export function fieldsOf(letter) {
 export function happeningOf([what, at, ...rest]) {
   if (what === "a") return { at, node: 0, text: rest[0], kind: rest[1] ? "scene" : "deed" };
   return what === "p" ? { at, node: rest[0], text: rest[1], kind: rest[2] } : null;
+}
+
+/** @param {number} ms */
+export function durationOf(ms) {
+  const s = Math.max(0, Math.floor(ms / 1000));
+  return s < 120 ? `${s} s` : `${Math.floor(s / 60)} min`;
 }
 
 // What the nodes log for themselves (virtual/trace_records.py)
