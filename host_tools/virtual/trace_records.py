@@ -78,6 +78,8 @@ def _shown(data):
     try:
         text = str(data, "utf-8")
     except UnicodeError:
+        text = "\0"
+    if text and min(text) < " ":  # A browser would draw boxes.
         text = repr(data)
     return text if len(text) <= MOST_TEXT else text[:MOST_TEXT] + "..."
 

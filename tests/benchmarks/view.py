@@ -1,7 +1,7 @@
 """`raftctl view` of nine nodes at full speed that get 200 writes a second, in a real browser.
 
 `python -m tests.benchmarks.view 3600` takes an hour. It tells whether anything grows: the server
-keeps a quarter of an hour, the page so many records.
+and the page each keep a bounded number of records.
 """
 
 import json
