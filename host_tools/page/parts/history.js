@@ -53,15 +53,14 @@ export class RunHistory {
   }
 
   /**
-   * With `startMs`, or else `latestMs`, before which it has started. An outage takes away the ages,
-   * but not a start that the page has learned before.
+   * With `startMs`, or else `latestMs`, before which it has started. The cluster's time loses seconds
+   * at each election, and an outage takes the ages away, so an earlier estimate is the better one.
    * @param {any} run @param {number} id the same in each reply
    */
   dated(run, id) {
     const known = this.runs.find((one) => one.id === id), now = Date.now();
     const latestMs = now - 1000 * (run.min_age_s ?? NaN), countedMs = now - 1000 * (run.age_s ?? NaN);
-    const keptMs = known?.startMs > latestMs + 1000 * AGE_ERROR_S ? NaN : known?.startMs;
-    const startMs = 1000 * run.utc || steadied(keptMs, countedMs, AGE_ERROR_S) || keptMs;
+    const startMs = 1000 * run.utc || steadied(known?.startMs, countedMs, AGE_ERROR_S, Infinity) || known?.startMs;
     return { ...run, id, startMs, latestMs: steadied(known?.latestMs, latestMs, AGE_ERROR_S, Infinity) };
   }
 
