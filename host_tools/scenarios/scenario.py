@@ -244,6 +244,8 @@ class Scenario:
         for node in nodes:
             if self._running(node).core.leading:
                 raise ValueError("node %d leads, so it has no election timer" % node)
+        for node in nodes:
+            self[node].core.election_timeout = self[node].core.election_low  # the shortest draw
         cores = [server.core for server in self.up()]
         ms = max([0] + [core.election_low - core.silence_ms for core in cores if not core.leading])
         self.recording.on_time(ms)

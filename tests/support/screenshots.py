@@ -121,7 +121,7 @@ def monitor() -> None:
 def view() -> None:
     """The scene in which each side of a partition has an entry. It is kept as a page, too."""
     title = "A write on each side"
-    page = as_page(title, scenes.play(scenes.SCENES[title]).recording.records())
+    page = as_page(title, scenes.SCENES[title]().recording.records())
     (FOLDER / "view.html").write_text(page, encoding="utf-8")
     with (
         tempfile.TemporaryDirectory() as name,

@@ -42,7 +42,3 @@ SECTIONS: "dict[str, dict[str, Scene]]" = {
     },
 }
 SCENES = {title: scene for section in SECTIONS.values() for title, scene in section.items()}
-
-
-def play(scene: "Scene") -> Scenario:
-    return scene()

@@ -38,7 +38,7 @@ def disturber() -> Scenario:
     s.heal()
     s.beat(1)
     assert s[1].term == 3 and not s.leader()
-    s.say("No write can be committed until another election is won.")
+    s.say("No write can be committed until one of the nodes has won an election.")
     s.run(1000, until=s.leader)
     assert len(s.properties.leaders) == 2
     return s

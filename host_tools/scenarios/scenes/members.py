@@ -66,6 +66,6 @@ def one_voter_at_a_time() -> Scenario:
     assert s.elect(2).core.commit == 4
     s.say("The links are mended. The change was never committed, and is undone with its entry.")
     s.heal()
-    s.run(1000, until=lambda: s[1].terms == s[4].terms == s[2].terms)
+    s.beat(2, 8)
     assert s[1].voters == s[4].voters == [1, 2, 3] and not holders(s, "lamp=blue")
     return s

@@ -16,12 +16,14 @@ FIGURE_7 = {
 
 def figure_7() -> Scenario:
     s = Scenario(7, logs=FIGURE_7)
-    s.say("Nodes 2 to 7 are the followers (a) to (f). Node 1 wins term 8, though 4 and 5 refuse.")
+    s.say("Nodes 2 to 7 are the followers (a) to (f). The command 6.5 is entry 6, of term 5.")
+    assert s[1].written[5] == "6.5"
+    s.say("Node 1 wins term 8. Nodes 4 and 5 refuse it, since their logs are newer.")
     s.win(1)
     first = s.hold(1)
     s.deliver_all()
     assert s[1].term == 8 and [node.node for node in s.up() if node.vote == 1] == [1, 2, 3, 6, 7]
-    s.say("It sends entry 11. Nodes 4 and 5 match at entry 10, and drop what they have after it.")
+    s.say("Entry 11 starts its term. Nodes 4 and 5 match at entry 10, and drop what follows.")
     s.release(first)
     s.deliver(1, (4, 5))
     assert s[4].terms == s[5].terms == s[1].terms == FIGURE_7[1] + [8]

@@ -6,7 +6,7 @@ from host_tools.ui.web import page
 from host_tools.ui.web.feed import Feed, narrated
 from host_tools.ui.web.history import Record, packed
 
-STEPS, ENTRIES = 20, 8  # the last of each that a report shows
+STEPS, ENTRIES = 20, 13  # the last of each that a report shows; Figure 7 fits
 MAX_CELL = 24
 
 

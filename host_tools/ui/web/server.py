@@ -103,7 +103,7 @@ class Pages:
             return _response(HTTPStatus.FORBIDDEN, "text/plain", NO_PAGE)
         for title, scene_place in PLACES.items():
             if place == scene_place:
-                records = scenes.play(scenes.SCENES[title]).recording.records()
+                records = scenes.SCENES[title]().recording.records()
                 shown = as_page(title, records, SCENE_LINKS)
                 return _response(HTTPStatus.OK, "text/html", shown.encode())
         if place == "" and self._owner:

@@ -66,6 +66,14 @@ def test_a_step_that_cant_be_taken_is_refused():
         raises(ValueError, step)
 
 
+def test_the_nodes_that_time_out_have_the_shortest_timeout():
+    s = scenes.SCENES["A split vote"]()
+
+    events = [record for record in s.recording.records() if record[0] == "v"]
+    waited = [record[4]["timeout_ms"] for record in events if record[3] == "precandidate"]
+    assert waited[:2] == [150, 150]
+
+
 def test_a_refused_change_starts_no_node():
     s = Scenario(3)
     s.elect(1)
@@ -126,5 +134,5 @@ def test_a_leader_that_rewrites_its_log_is_found():
 
 def test_each_scene_holds_its_claims_and_plays_the_same_each_time():
     for scene in scenes.SCENES.values():
-        sums = {crc32(repr(scenes.play(scene).recording.records()).encode()) for _ in range(2)}
+        sums = {crc32(repr(scene().recording.records()).encode()) for _ in range(2)}
         assert len(sums) == 1

@@ -61,7 +61,7 @@ def test_a_failed_test_ends_with_its_steps_its_logs_and_a_page(tmp_path):
 
 def test_micropython_plays_all_scenes_in_its_default_heap():
     source = "from host_tools.scenarios.scenes import *; "
-    source += "print(sum([bool(play(scene)) for scene in SCENES.values()]))"
+    source += "print(sum([bool(scene()) for scene in SCENES.values()]))"
     path = {"MICROPYPATH": ".frozen:.:firmware"}
 
     command = [*need_micropython(), "-c", source]
@@ -83,7 +83,7 @@ def test_each_vote_and_a_commit_under_a_later_term_get_a_line():
 
 
 def test_many_entries_that_commit_at_once_get_one_line():
-    commits = [line for line in lines(scenes.play(scenes.SCENES["Figure 7"])) if "commits" in line]
+    commits = [line for line in lines(scenes.SCENES["Figure 7"]()) if "commits" in line]
 
     assert commits == ["Node 1 commits entries 1 to 11."]
 

@@ -37,7 +37,7 @@ def test_the_list_is_grouped_by_the_papers_sections_and_fits_the_screen(view):
 @pytest.mark.parametrize("title", scenes.SCENES)
 def test_each_caption_is_visible_beside_a_chosen_node_and_the_end_is_marked(view, title):
     browser, address = view
-    records = scenes.play(scenes.SCENES[title]).recording.records()
+    records = scenes.SCENES[title]().recording.records()
     browser.driver.get(address)
     browser.one("#scenes summary").click()
     browser.driver.find_element("link text", title).click()
