@@ -139,6 +139,7 @@ class Modules:
             raise BuildError(f"{name} isn't of the .mpy format {_signature()[1]}: {remedy}")
         try:
             module = Module(data)
+            module.check()
         except (IndexError, ValueError) as e:
             raise BuildError(f"{name} is damaged: {remedy}") from e
         if module.has_machine_code and PROCESSORS.get(data[2] >> 2 & 15) != self._machine_code:

@@ -4,6 +4,7 @@ import ast
 import re
 from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 
 from host_tools import syntax
@@ -25,9 +26,10 @@ from host_tools.toolchain.firmware.module_names import file_of, flat
 from host_tools.toolchain.firmware.namesakes import NAMESAKES
 from host_tools.toolchain.linker.origins import Origin, definitions
 from host_tools.toolchain.linker.passes.references import OUTSIDE
+from host_tools.toolchain.linker.traversal import STATEMENTS, walk
 from host_tools.toolchain.mpy import peephole, qstr_order
 from host_tools.toolchain.mpy.bytecode import SHORT, Module, apart
-from host_tools.toolchain.mpy.compiler import compiled, names_of
+from host_tools.toolchain.mpy.compiler import COMPILERS, compiled, names_of
 from host_tools.toolchain.symbols import Symbols
 
 MAIN = "main.py"
@@ -267,23 +269,14 @@ def _built_in(source: str) -> str:
 def build(features: Features | None, board: Target) -> Firmware:
     """The linked files alone. See `heads` for the arguments. Raises BuildError."""
     board = deciding(board)
-    files, functions = {}, {}
     try:
         linked = link(features, board)
     except linker.LinkError as e:
         raise BuildError(f"the firmware can't be linked for this app: {e}") from e
-    interned = set(linker.firmware_names())
-    for name in sorted(linked.sources, key=UNLOADED.__contains__):  # so that `interned` is complete
-        own, source = flat(name), flat(linked.sources[name])
-        # MicroPython compares the keywords of a call by their addresses.
-        kept = interned | _keywords(source) if name in UNLOADED else None
-        files[file_of(name)], functions[own] = told_apart(
-            own, source, linked.origins[name], linked.positional, kept
-        )
-        if name in heads(features, board):
-            interned.update(names_of(Module(files[file_of(name)])))
+    resident = heads(features, board)
+    files, functions = _compiled(linked, resident)
     used = features or Features()
-    loaded = [*heads(features, board), *(module for module, _ in used.imports)]
+    loaded = [*resident, *(module for module, _ in used.imports)]
     loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()
     loaded += [WORKER] if "in_thread" in used.attributes else []
     loaded += CLIENT_LAZY if board.is_client else ()
@@ -294,10 +287,32 @@ def build(features: Features | None, board: Target) -> Firmware:
     return Firmware(files, paths, Symbols(functions, linked.texts), dict(sorted(imports.items())))
 
 
+def _compiled(
+    linked: linker.Linked, resident: Container[str]
+) -> tuple[dict[str, bytes], dict[str, dict[str, list[Origin]]]]:
+    """The files by their paths, and each one's functions. Raises BuildError."""
+    files, functions, interned = {}, {}, set(linker.firmware_names())
+
+    def compile_piece(name: str) -> tuple[bytes, dict[str, list[Origin]]]:
+        source = flat(linked.sources[name])
+        # MicroPython compares the keywords of a call by their addresses.
+        kept = interned | _keywords(source) if name in UNLOADED else None
+        return told_apart(flat(name), source, linked.origins[name], linked.positional, kept)
+
+    with ThreadPoolExecutor(COMPILERS) as pool:  # One thread computes while mpy-cross runs.
+        for is_unloaded in False, True:  # in this order, so that `interned` is complete
+            names = [name for name in linked.sources if (name in UNLOADED) == is_unloaded]
+            for name, made in zip(names, [*pool.map(compile_piece, names)], strict=True):
+                files[file_of(name)], functions[flat(name)] = made
+                if name in resident:
+                    interned.update(names_of(Module(files[file_of(name)])))
+    return files, functions
+
+
 def _imports(source: str) -> set[str]:
     """The names that may be those of modules which that source imports."""
     names = set()
-    for node in ast.walk(syntax.parse(source)):
+    for node in walk(syntax.parse(source), STATEMENTS):
         if isinstance(node, ast.Import):
             names |= {alias.name for alias in node.names}
         elif isinstance(node, ast.ImportFrom):
@@ -306,7 +321,7 @@ def _imports(source: str) -> set[str]:
 
 
 def _keywords(source: str) -> set[str]:
-    nodes = ast.walk(syntax.parse(source))
+    nodes = walk(syntax.parse(source))
     return {node.arg or "" for node in nodes if isinstance(node, ast.keyword)}
 
 

@@ -6,8 +6,8 @@ the table is called by that, which costs a board nothing.
 """
 
 from collections import Counter
-from collections.abc import Container, Hashable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Container, Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import NamedTuple
 
@@ -44,8 +44,7 @@ class Function:
 
     place: of its name in the table, which takes `size` bytes. begin: its offset. around: the
     number of the function in which it is defined; of the module itself, -1. bytes: of all that it
-    takes. stays: it isn't only there for a moment, as the body of a module or a class is.
-    arguments: the places of their names, if it has any.
+    takes. arguments: the places of their names, if it has any.
     """
 
     place: int
@@ -53,11 +52,21 @@ class Function:
     size: int
     around: int
     bytes: int
-    stays: bool
     arguments: tuple[int, ...]
     is_generator: bool
-    code: tuple[Instruction, ...]
+    code_at: int  # the offset of its first instruction
     end: int  # the offset behind its code
+    file: Sequence[int] = field(repr=False)  # the bytes of its module
+
+    @cached_property
+    def code(self) -> tuple[Instruction, ...]:
+        """Decoded at the first use, because most readers of a module need only its tables."""
+        return tuple(_instructions(self.file, self.code_at, self.end))
+
+    @cached_property
+    def stays(self) -> bool:
+        """Whether it isn't only there for a moment, as the body of a module or a class is."""
+        return all(instruction.code != STORE_NAME for instruction in self.code)
 
     @cached_property
     def uses(self) -> Counter[int]:
@@ -70,7 +79,7 @@ class Module:
 
     texts: its longer string constants. constants: its table of them; None for all but strings,
     integers and tuples. functions: those in bytecode. Raises IndexError or ValueError if the file
-    is damaged.
+    is damaged; damage within a function shows only in its `code`, or in `check`.
     """
 
     def __init__(self, data: bytes) -> None:
@@ -90,6 +99,11 @@ class Module:
         self.constants = [self._read_constant() for _ in range(self._constants)]
         self._code_at = self._at
         self._read_function(-1)
+
+    def check(self) -> None:
+        """Raises IndexError or ValueError if a function's instructions are damaged."""
+        if not all(function.code for function in self.functions):
+            raise ValueError("a function has no instructions")
 
     def is_negative(self, at: int) -> bool:
         """Whether the signed operand of the instruction there is."""
@@ -152,7 +166,7 @@ class Module:
             # find the table of lines, and takes that for empty (py/vm.c).
             kept = function.size if number in positional else info
             body = signature + _sizes(kept, cells) + self._data[self._at : self._at + kept]
-            body += self._data[self._at + info : function.code[0].at] + code
+            body += self._data[self._at + info : function.code_at] + code
             parts += self._data[copied : function.begin], _encoded(8 * len(body) + kind), body
             copied = function.end
         return b"".join(parts) + self._data[copied:]
@@ -190,13 +204,8 @@ class Module:
         return b"".join(parts) + self._data[copied:]
 
     def _number(self) -> int:
-        value = 0
-        while True:
-            byte = self._data[self._at]
-            self._at += 1
-            value = value << 7 | byte & 0x7F
-            if byte < 0x80:
-                return value
+        value, self._at = _decoded(self._data, self._at)
+        return value
 
     def _read_name(self) -> None:
         size, is_known = divmod(self._number(), 2)
@@ -252,30 +261,10 @@ class Module:
         place = self._number()
         length = self._at - at
         arguments = tuple(self._number() for _ in range(count if info > length else 0))
-        self._at = at + info + cells
-        code = []
-        while self._at < end:
-            code.append(self._instruction())
-        stays = all(i.code != STORE_NAME for i in code)
+        code_at, self._at = at + info + cells, end
         return Function(
-            place, begin, length, around, size, stays, arguments, is_generator, tuple(code), end
+            place, begin, length, around, size, arguments, is_generator, code_at, end, self._data
         )
-
-    def _instruction(self) -> Instruction:
-        at, code, operand = self._at, self._data[self._at], 0
-        self._at += 1
-        if (kind := _operand(code)) in (NAME, NUMBER):
-            operand = self._number()
-        elif kind == JUMP:
-            low = self._data[self._at]
-            is_long = low >= 0x80
-            high = self._data[self._at + is_long]  # a short jump may be the file's last instruction
-            self._at += 1 + is_long
-            operand = self._at + (low & 0x7F | high << 7 if is_long else low)
-            if code <= SIGNED_JUMPS:
-                operand -= 0x4000 if is_long else 0x40
-        self._at += not code & WITH_BYTE
-        return Instruction(at, code, operand)
 
     def _sizes(self) -> tuple[int, int]:
         """Bytes of a function's names and lines, and of its cells."""
@@ -300,6 +289,23 @@ class Module:
         return self._data[begin : self._at]
 
 
+def _instructions(data: Sequence[int], at: int, end: int) -> Iterator[Instruction]:
+    while at < end:
+        code, operand, after = data[at], 0, at + 1
+        if (kind := _operand(code)) in (NAME, NUMBER):
+            operand, after = _decoded(data, after)
+        elif kind == JUMP:
+            low = data[after]
+            is_long = low >= 0x80
+            high = data[after + is_long]  # a short jump may be the file's last instruction
+            after += 1 + is_long
+            operand = after + (low & 0x7F | high << 7 if is_long else low)
+            if code <= SIGNED_JUMPS:
+                operand -= 0x4000 if is_long else 0x40
+        yield Instruction(at, code, operand)
+        at = after + (not code & WITH_BYTE)
+
+
 def has_name(instruction: Instruction) -> bool:
     """Whether its operand is a place in the table."""
     return _operand(instruction.code) == NAME
@@ -313,8 +319,19 @@ def _operand(code: int) -> int:
     return OPERANDS >> 2 * (code >> 4) & 3
 
 
+def _decoded(data: Sequence[int], at: int) -> tuple[int, int]:
+    """The number at that offset, and the offset behind it."""
+    value = 0
+    while True:
+        byte = data[at]
+        at += 1
+        value = value << 7 | byte & 0x7F
+        if byte < 0x80:
+            return value, at
+
+
 def _encoded(number: int) -> bytes:
-    """The reverse of `Module._number`."""
+    """The reverse of `_decoded`."""
     data = [number & 0x7F]
     while number := number >> 7:
         data.insert(0, number & 0x7F | 0x80)

@@ -13,8 +13,11 @@ from host_tools.toolchain import linker
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.mpy.bytecode import Module
 
+COMPILERS = 3  # threads that compile the firmware at a time
 
-@lru_cache(maxsize=4)  # Most modules are the same before and after their names are ordered.
+
+# Most modules are the same before and after their names are ordered.
+@lru_cache(maxsize=4 * COMPILERS)
 def compiled(name: str, source: str, *options: str) -> bytes:
     """The file of a module of the firmware, without line numbers: they take 4 KB of heap.
 

@@ -197,6 +197,7 @@ def test_a_compiled_module_that_the_board_can_not_load_is_refused(compiled):
         (b"M\5" + good[2:], "isn't of the .mpy format 6"),
         (b"", "isn't of the .mpy format 6"),
         (good[:20], "is damaged"),
+        (compiler.as_written("gauge.py", b"level = 1")[:-1], "is damaged"),
         (good, "machine code of another chip"),
     ):
         with pytest.raises(BuildError, match=f"apps/gauge.mpy.*{why}"):
