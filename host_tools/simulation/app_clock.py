@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from host_tools.simulation.loop import Handle, Loop
+from host_tools.simulation.loop import Handle, Loop, resolve
 
 
 @dataclass(eq=False)
@@ -36,7 +36,7 @@ class AppClock:
 
     async def wait(self, seconds: float, label: object) -> None:
         future = self._loop.create_future()
-        timer = self._loop.call_later(seconds, _wake, future)
+        timer = self._loop.call_later(seconds, resolve, future)
         sleep = Sleep(self.now_ms() + 1000 * seconds, label, future, timer)
         self.sleeps.append(sleep)
         try:
@@ -59,11 +59,6 @@ class AppClock:
         for sleep in sorted(self.sleeps, key=lambda one: one.end_ms):
             sleep.timer.cancel()
             if (left_ms := sleep.end_ms - now_ms) < 1:
-                _wake(sleep.future)
+                resolve(sleep.future)
             else:
-                sleep.timer = self._loop.call_later(left_ms / 1000, _wake, sleep.future)
-
-
-def _wake(future: asyncio.Future[None]) -> None:
-    if not future.done():
-        future.set_result(None)
+                sleep.timer = self._loop.call_later(left_ms / 1000, resolve, sleep.future)

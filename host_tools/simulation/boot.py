@@ -62,8 +62,7 @@ class Boot:
         self.is_interruptible = True
         self.reads_until_interrupt = 0
         self._tasks: Any = None  # the firmware's, beside its node
-        # Its own class, because the firmware replaces `create_task` there.
-        self.loop: Loop = type("Loop", (Loop,), {})(board.timeline, self._on_error)
+        self.loop = Loop(board.timeline, self._on_error)
         self.loop.rate = board.clock_rate
         self.loop.tick_ms = habits.RTOS_TICK_MS if "wakeups" in board.habits else 1
         self.loop.is_running_code = False
@@ -73,7 +72,7 @@ class Boot:
         self._turns = self._turned_at = self._spun_ms = 0
         self.importer = Importer(
             system.stand_ins(self) | hardware.stand_ins(self) | board.stand_ins(self),
-            board.files.locate, dict(board.firmware), board.edit, self._on_load,
+            board.files.locate, dict(board.firmware), board.edit, self._on_load, board.id,
         )  # fmt: skip
         self.importer.main, self.importer.on_main = board.app_module, self._add_fakes
         self.importer.ignores_annotations = board.spec.is_board

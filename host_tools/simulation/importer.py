@@ -7,9 +7,10 @@ import builtins
 import compileall
 import importlib
 import importlib.util
+import marshal
 import os
 import sys
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Callable, Container, Hashable, Mapping, Sequence
 from functools import cache
 from importlib.machinery import SourceFileLoader
 from pathlib import Path
@@ -31,7 +32,7 @@ class Importer:
     stand_ins: by name, what makes a module in place of the host's. locate: gives the host's
     file for a path on the board. firmware: the folder of the sources, by the entry of `sys.path`
     that a board would find them in. edit: may change the text of a module before it is compiled.
-    on_load: gets each module that was loaded from a file.
+    on_load: gets each module that was loaded from a file. owner: see `_copy`.
     modules, path, builtins: the board's `sys.modules`, `sys.path` and built-in names.
     """
 
@@ -42,6 +43,7 @@ class Importer:
         firmware: Mapping[str, Path],
         edit: Callable[[str, str], str],
         on_load: Callable[[ModuleType], None],
+        owner: Hashable,
     ) -> None:
         self.modules: dict[str, Any] = {}
         self.path = ["", "/lib"]
@@ -57,6 +59,7 @@ class Importer:
         self._firmware = firmware
         self._edit = edit
         self._on_load = on_load
+        self._owner = owner
 
     def import_(
         self,
@@ -103,7 +106,8 @@ class Importer:
         flags = __future__.annotations.compiler_flag * (is_app and self.ignores_annotations)
         text = self._edit(name, text)
         probes = self.has_probes and is_app, shown in self.files_with_values
-        exec(_compiled(text, shown, not is_firmware, *probes, flags), variables)
+        code = _compiled(text, shown, not is_firmware, *probes, flags)
+        exec(_copy(self._owner, shown, code) if is_firmware else code, variables)
 
     def is_of_host(self, name: str) -> bool:
         """Whether only the host can have the top-level module of that name."""
@@ -153,8 +157,8 @@ class Importer:
     def _execute(self, name: str, stem: Path, shown: str | Path) -> ModuleType:
         module = self.modules[name] = ModuleType(name)
         variables = vars(module)
-        is_package = stem.is_dir()
-        file = stem / "__init__.py" if is_package else stem.with_name(f"{stem.name}.py")
+        is_firmware = name.partition(".")[0] in FIRMWARE_PACKAGES
+        is_package, file = (_firmware_file if is_firmware else _file)(stem)
         variables["__package__"] = name if is_package else name.rpartition(".")[0]
         variables["__file__"] = f"{shown}/__init__.py" if is_package else f"{shown}.py"
         if is_package:
@@ -164,7 +168,7 @@ class Importer:
         try:
             if name == self.main and self.on_main:
                 self.on_main()
-            if not is_package or file.exists():
+            if file:
                 self.run(file, name, variables)
         except BaseException:
             self.modules.pop(name, None)
@@ -196,7 +200,14 @@ def _in_folder(folder: Path, name: str) -> Path | None:
     return folder / name if _is_module(folder / name) else None
 
 
-_in_firmware = cache(_in_folder)
+def _file(stem: Path) -> tuple[bool, Path | None]:
+    """Whether that module is a package, and its source; a package may have none."""
+    if not stem.is_dir():
+        return False, stem.with_name(f"{stem.name}.py")
+    return True, file if (file := stem / "__init__.py").exists() else None
+
+
+_in_firmware, _firmware_file = cache(_in_folder), cache(_file)
 
 
 @cache
@@ -208,6 +219,17 @@ def _names_by_file(package: Path) -> dict[str, str]:
 @cache
 def _firmware_text(file: Path) -> str:
     return file.read_text("utf-8")
+
+
+@cache
+def _copy(owner: Hashable, file: str, code: CodeType) -> CodeType:
+    """That owner's own copy of a file's code, so that boards which run side by side share no code.
+
+    CPython specializes each instruction for the class and the globals that it meets, and each board
+    has its own. Shared code would lose those specializations whenever another board runs it.
+    """
+    copy: CodeType = marshal.loads(marshal.dumps(code))
+    return copy
 
 
 @cache

@@ -5,6 +5,7 @@ import contextvars
 import math
 from collections import deque
 from collections.abc import Callable, Coroutine
+from types import SimpleNamespace
 from typing import Any, cast
 
 from host_tools.simulation.timeline import Timeline
@@ -55,11 +56,13 @@ class Loop:
     callbacks run at all. on_error: gets what a callback or a forgotten task has raised.
     after_step: called after each callback. is_clock_stopped: no delay ends any more.
     on_task_error: gets each task that has raised, awaited or not. slows_polling: tasks that keep
-    looping on `sleep(0)` get a few hundred turns a second.
+    looping on `sleep(0)` get a few hundred turns a second. base: stands in for
+    `asyncio.BaseEventLoop`, whose `create_task` the firmware replaces.
     """
 
     def __init__(self, timeline: Timeline, on_error: Callable[[BaseException], None]) -> None:
         self.as_asyncio = cast(asyncio.AbstractEventLoop, self)
+        self.base = SimpleNamespace(create_task=Loop._create_task)
         self.rate = 1.0
         self.tick_ms = 1
         self.busy_until = 0
@@ -92,6 +95,20 @@ class Loop:
     def stall(self, ms: int) -> None:
         self.busy_until = self.now() + ms
 
+    async def sleep_ms(self, ms: float) -> None:
+        """As `asyncio.sleep`, in fewer steps: most of what a board does is to wake from this."""
+        if ms <= 0:
+            return await asyncio.sleep(0)
+        future: asyncio.Future[None] = asyncio.Future(loop=self.as_asyncio)
+        self._after(ms / 1000, self._end_sleep, future)
+        await future
+
+    def _after(self, delay: float, function: Callable[[Any], None], argument: object) -> None:
+        if delay < math.inf:
+            ms = math.ceil(delay * 1000 / self.rate - 1e-6)
+            due = self.now() + (ms if ms > 1 else 1)
+            self._timeline.at(due + (self._began - due) % self.tick_ms, function, argument)
+
     # What asyncio's tasks and futures call
 
     def call_soon(self, callback: Any, *arguments: Any, context: Any = None) -> Any:
@@ -105,10 +122,7 @@ class Loop:
 
     def call_later(self, delay: float, callback: Any, *arguments: Any, context: Any = None) -> Any:
         handle = Handle(callback, arguments, context)
-        if delay < math.inf:
-            ms = math.ceil(delay * 1000 / self.rate - 1e-6)
-            due = self.now() + (ms if ms > 1 else 1)
-            self._timeline.at(due + (self._began - due) % self.tick_ms, self._expire, handle)
+        self._after(delay, self._expire, handle)
         return handle
 
     def call_at(self, when: float, callback: Any, *arguments: Any, context: Any = None) -> Any:
@@ -118,6 +132,9 @@ class Loop:
         return asyncio.Future(loop=self.as_asyncio)
 
     def create_task(self, coro: Any, **named: Any) -> asyncio.Task[Any]:
+        return cast(asyncio.Task[Any], self.base.create_task(self, coro, **named))
+
+    def _create_task(self, coro: Any, **named: Any) -> asyncio.Task[Any]:
         make = KeptTask if self.on_task_error else asyncio.Task
         task = make(coro, loop=self.as_asyncio, **named)
         self._tasks[task] = _unwrapped(coro)
@@ -191,14 +208,26 @@ class Loop:
         if not self.is_clock_stopped:
             self._fire(handle)
 
+    def _end_sleep(self, future: asyncio.Future[None]) -> None:
+        if future.done() or self.is_clock_stopped or self._is_closed:
+            return
+        is_idle = self.is_running_code and not (self._ready or self._is_scheduled)
+        if is_idle and self.busy_until <= self._timeline.now:
+            self._is_scheduled = True  # so that the future doesn't `wake` the loop for its task
+            future.set_result(None)
+            self._run(count=1)
+        else:
+            self._fire(Handle(resolve, (future,), None))
+
     def _fire(self, handle: Handle) -> None:
         if handle.callback and not self._is_closed:
             self._ready.append(handle)
             if not self._is_scheduled:
                 self._run()
 
-    def _run(self) -> None:
-        ready, now, count = self._ready, self._timeline.now, 0
+    def _run(self, count: int = 0) -> None:
+        """count: of the callbacks that this burst has had already."""
+        ready, now = self._ready, self._timeline.now
         self._is_scheduled = True
         limit = -1
         if self._polled_ms > FREE_POLLING_MS:
@@ -245,6 +274,12 @@ class Running:
 
     def __exit__(self, *exc_info: object) -> None:
         asyncio._set_running_loop(self._before)
+
+
+def resolve(future: asyncio.Future[None]) -> None:
+    """End the wait for it, unless that was cancelled."""
+    if not future.done():
+        future.set_result(None)
 
 
 def _number(socket: Any) -> int:

@@ -72,9 +72,9 @@ def stand_ins(boot: Boot) -> dict[str, Callable[[], Any]]:
 def _asyncio(boot: Boot) -> ModuleType:
     loop = MicroPythonLoop(boot)
     return module(
-        "asyncio", asyncio, run=boot.run, BaseEventLoop=type(boot.loop),
+        "asyncio", asyncio, run=boot.run, BaseEventLoop=boot.loop.base,
         get_event_loop=lambda runq_len=0, waitq_len=0: loop,
-        sleep_ms=lambda ms: asyncio.sleep(ms / 1000), ThreadSafeFlag=ThreadSafeFlag,
+        sleep_ms=boot.loop.sleep_ms, ThreadSafeFlag=ThreadSafeFlag,
         wait_for_ms=lambda awaited, ms: asyncio.wait_for(awaited, ms / 1000),
     )  # fmt: skip
 
@@ -177,14 +177,19 @@ def _time(boot: Boot) -> ModuleType:
     def present_ms() -> int:
         return 0 if loop.is_clock_stopped else (first_ms + int(loop.time() * 1000 + 1e-6)) % period
 
+    read_ms = present_ms()  # at `read_at`; a step reads the clock many times
+
     def ticks_ms() -> int:
-        nonlocal reads, read_at
+        nonlocal reads, read_at, read_ms
         if boot.reads_until_interrupt:
             boot.reads_until_interrupt -= 1
             if not boot.reads_until_interrupt:
                 boot.press_ctrl_c()
-        now, ms = loop.now(), present_ms()
-        reads, read_at = reads + 1 if now == read_at else 0, now
+        if (now := loop.now()) == read_at:
+            reads += 1
+        else:
+            reads, read_at, read_ms = 0, now, present_ms()
+        ms = 0 if loop.is_clock_stopped else read_ms
         if reads >= FREE_READS:
             boot.block(1)
         return ms
