@@ -15,7 +15,7 @@ from host_tools.toolchain import symbols
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.memory.plan import HEAP
-from host_tools.ui import tables
+from host_tools.ui import progress, tables
 
 LARGE_LOAN = (
     "This assumes that the radio can lend that much, as an ESP32's can up to MicroPython 1.28. "
@@ -26,14 +26,7 @@ LARGE_LOAN = (
 def report(described: Cluster, as_json: bool, force: bool = False) -> None:
     """Print the memory budget for each kind of board; exit with NOT_POSSIBLE if one is exceeded."""
     try:
-        described, notes = apps.try_out(described, dry_run.run, force)
-        apps.refuse_unequal_machines(described)
-        builds = apps.builds(described)
-        # Boards that have never been deployed to store nothing, so none is looked for.
-        if any(
-            not n.mac or symbols.exist(described.folder, n.id) for n in described.nodes.values()
-        ):
-            apps.refuse_for_the_store(described)
+        builds, notes = _check(described, force)
     except BuildError as e:
         raise Failure(f"{e}: correct it, and check again", NOT_POSSIBLE) from e
     rows = [_as_object(build) for build in builds]
@@ -48,6 +41,23 @@ def report(described: Cluster, as_json: bool, force: bool = False) -> None:
     worst = max(builds, key=lambda build: build.memory.missing if build.is_small else 0)
     if worst.refusal:
         raise Failure(worst.refusal, NOT_POSSIBLE)
+
+
+def _check(described: Cluster, force: bool) -> tuple[list[Build], list[str]]:
+    """The builds, and the warnings of the dry runs. Raises BuildError and Refused."""
+    console = tables.console()
+    with progress.reporting(console, is_silent=not console.is_terminal) as show:
+        show("", "trying the app", None)
+        described, notes = apps.try_out(described, dry_run.run, force)
+        apps.refuse_unequal_machines(described)
+        show("", "building the firmware", None)
+        builds = apps.builds(described)
+        # Boards that have never been deployed to store nothing, so none is looked for.
+        nodes = described.nodes.values()
+        if any(not node.mac or symbols.exist(described.folder, node.id) for node in nodes):
+            show("", "reading the store", None)
+            apps.refuse_for_the_store(described)
+    return builds, notes
 
 
 def _as_object(build: Build) -> dict[str, Any]:

@@ -25,6 +25,7 @@ from host_tools.config.model import CHANNEL, ESPNOW, LINKS, MAX_CHANNEL, WIFI
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.device import ports, search
 from host_tools.device.detect import Asked
+from host_tools.ops.deploy import early_link
 from host_tools.terminal import is_somebody_there
 from host_tools.toolchain import symbols
 from host_tools.ui import tables
@@ -126,6 +127,8 @@ def init(
     your comments stay, and the old file is kept as cluster-desk.toml.
 
     In a project without an app, --starter adds its app and changes nothing else.
+
+    On a terminal, it goes on to build the boards' firmware in the background, for `raftctl up`.
     """
     named, names = names, () if desk else names or tuple(ports.found())
     if not named and not desk and (others := ports.left_alone()):
@@ -160,6 +163,7 @@ def init(
     except OSError as e:
         raise Failure(f"{e.filename} can't be written: {e.strerror}", NOT_POSSIBLE) from e
     written = cluster.load(cluster_file)
+    _link_early(written)
     if written.clock.timezone and not (local and local.clock.timezone):
         click.echo(f"Times of day are those of {written.clock.timezone}, as on this computer.")
     size = len(written.nodes)
@@ -188,6 +192,13 @@ def _add_starter(existing: Cluster) -> None:
     click.echo(STARTER_STEPS.format(*starter.FILES))
     if existing.has_boards:
         click.echo("`raftctl up` puts it on the boards.")
+    _link_early(existing)
+
+
+def _link_early(written: Cluster) -> None:
+    """Use the time in which a person reads and types. A script gets no process left behind."""
+    if written.has_boards and is_somebody_there():
+        early_link.start(written.path)
 
 
 def _local_project(file: Path, names: Sequence[str], desk: bool) -> Cluster:

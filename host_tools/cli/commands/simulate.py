@@ -3,9 +3,10 @@
 import json
 import shlex
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import closing
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 
 import click
@@ -19,7 +20,7 @@ from host_tools.raftlib import kv
 from host_tools.testing import clocks
 from host_tools.testing.simulate import report, seeds
 from host_tools.testing.simulate.extremes import RefusedValue
-from host_tools.testing.simulate.schedule import Options, Outcome
+from host_tools.testing.simulate.schedule import Options
 from host_tools.testing.simulate.summary import Summary
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import app_warnings
@@ -119,14 +120,9 @@ def simulate(
         cluster_file, minutes, pins, values, not no_faults, not fixed_inputs, date=date
     )
     chosen = range(1, count + 1) if seed is None else [seed]
-    trace = None if seed is None or as_json else click.echo
     try:
         _warn(config)
-        with closing(seeds.outcomes(options, chosen, trace)) as outcomes:
-            summary = _gather(options, outcomes, len(chosen), as_json)
-        if summary.jobs and not summary.findings:  # Random faults may miss the harmful moment.
-            tried = apps.record(config, dry_run.run)[1]
-            summary.add_warnings(line for outcome in tried for line in outcome.harms)
+        summary = _gather(config, options, chosen, seed is not None and not as_json, as_json)
     except (BuildError, RefusedValue, seeds.WorkerError) as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
     if as_json:
@@ -148,18 +144,27 @@ def _warn(config: cluster.Cluster) -> None:
         click.echo(f"warning: {warning}", err=True)
 
 
-def _gather(options: Options, outcomes: Iterable[Outcome], count: int, as_json: bool) -> Summary:
+def _gather(
+    config: cluster.Cluster, options: Options, chosen: Sequence[int], is_traced: bool, as_json: bool
+) -> Summary:
     """Prints each finding as soon as it is known."""
-    summary, console = Summary(options.has_faults), tables.console()
-    with progress.reporting(console, as_json or count == 1) as show:
+    summary, console, count = Summary(options.has_faults), tables.console(), len(chosen)
+    say = partial(console.print, markup=False, emoji=False, highlight=False, soft_wrap=True)
+    is_silent = (as_json or count == 1) and not console.is_terminal
+    with (
+        progress.reporting(console, is_silent) as show,
+        closing(seeds.outcomes(options, chosen, say if is_traced else None)) as outcomes,
+    ):
         show("", f"0 of {count} seeds", 0)
         for outcome in outcomes:
             for finding in summary.add(outcome):
                 if not as_json:
-                    text = f"\n{finding}\n  Replay: {_replay(options, summary, finding.subject)}\n"
-                    console.print(text, markup=False, emoji=False, highlight=False, soft_wrap=True)
+                    say(f"\n{finding}\n  Replay: {_replay(options, summary, finding.subject)}\n")
             found = len(summary.findings)
             show("", f"{summary.seeds} of {count} seeds, {found} found", summary.seeds / count)
+        if summary.jobs and not summary.findings:  # Random faults may miss the harmful moment.
+            tried = apps.record(config, dry_run.run)[1]
+            summary.add_warnings(line for outcome in tried for line in outcome.harms)
     return summary
 
 

@@ -51,7 +51,8 @@ def deploy(
     places = [usb.pin(name) for name in named if not name.isdecimal()]
     _check_ids(nodes, described)
     secrets = plan.secrets_of(described)
-    described, warnings = apps.try_out(described, dry_run, options.force)
+    with user.reporting():
+        described, warnings = apps.try_out(described, dry_run, options.force)
     for line in warnings:
         user.warn(line)
 
@@ -73,9 +74,11 @@ def deploy(
         flashed = flash_blank_boards(checked, secrets, options, report)
 
     # 4. Check the apps against each other, the store and the boards' memory.
-    apps.refuse_unequal_machines(described)
-    apps.refuse_for_the_store(described)
-    for line in apps.warnings(described, options.is_flashing):
+    with user.reporting():
+        apps.refuse_unequal_machines(described)
+        apps.refuse_for_the_store(described)
+        notes = apps.warnings(described, options.is_flashing)
+    for line in notes:
         if line not in warnings:
             user.warn(line)
 
