@@ -42,8 +42,9 @@ if __name__ == "__main__":
 
     take_away()
     # What lives long then lies together; else it lies everywhere in the heap, and a simulated
-    # cluster that has run for a while finds no room for anything of size.
-    gc.threshold(1 << 20)  # type: ignore[attr-defined]
+    # cluster that has run for a while finds no room for anything of size. Each collection sweeps
+    # the whole heap, so a lower threshold costs time.
+    gc.threshold(4 << 20)  # type: ignore[attr-defined]
     sys.path[:1] = sys.argv[1].split(":")
     steps = run(sys.argv[2], sys.argv[3:])
     if sys.platform != "webassembly":  # where webassembly/run.mjs takes them
