@@ -4,6 +4,7 @@ import struct
 
 from raft.consensus.rpc import COMMAND, CONFIG
 from raft.members import ROLES, Members, founders
+from raft.state.sessions import STAMP_BYTES, is_distinct
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -31,6 +32,17 @@ def entries(first: int, *terms: int) -> "list[Entry]":
 
 def commands_in(log: "list[Entry]") -> "list[str]":
     return [text_of(entry) for entry in log if entry[1] == COMMAND]
+
+
+def effects_of(log: "list[Entry]") -> "list[str]":
+    """Its commands, but no later copy of one that has a session: a node's sessions skip that."""
+    seen, effective = set(), []
+    for entry in log:
+        name = entry[2][STAMP_BYTES:HEADER_BYTES]  # its session and number
+        if entry[1] == COMMAND and not (is_distinct(entry[2]) and name in seen):
+            seen.add(name)
+            effective.append(text_of(entry))
+    return effective
 
 
 def members_text(members: Members) -> str:

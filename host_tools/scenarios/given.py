@@ -12,7 +12,7 @@ def check_logs(logs: "Mapping[int, Sequence[int]]") -> None:
     """Raises ValueError for logs that no run of Raft can leave."""
     if not isinstance(logs, dict):
         raise ValueError("logs is a dict of each node's terms, such as {1: [1, 1, 2]}")
-    before: dict[tuple[int, int], tuple[int, int]] = {}  # by index and term: previous term, node
+    starts: dict[int, tuple[tuple[int, int], int]] = {}  # by term: (index, previous term), node
     for node, log in logs.items():
         if not isinstance(log, (list, tuple)) or len(log) > MAX_ENTRIES:
             raise ValueError("node %r's log is no list of at most %d terms" % (node, MAX_ENTRIES))
@@ -23,11 +23,11 @@ def check_logs(logs: "Mapping[int, Sequence[int]]") -> None:
                     "entry %d of node %r has the term %r, but terms are 1 to %d and never fall"
                     % (index, node, term, MAX_TERM)
                 )
-            known, other = before.setdefault((index, term), (previous, node))
-            if known != previous:
+            start, other = starts.setdefault(term, ((index, previous), node))
+            if term > previous and start != (index, previous):
                 raise ValueError(
-                    "nodes %r and %r have entry %d of term %d, so by Log Matching their earlier"
-                    " entries can't differ" % (other, node, index, term)
+                    "nodes %r and %r have entries of term %d, so by Log Matching their entries of"
+                    " earlier terms can't differ" % (other, node, term)
                 )
             previous = term
 

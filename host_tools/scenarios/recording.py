@@ -7,6 +7,7 @@ clocks stand still meanwhile.
 from host_tools.scenarios.entries import text_of
 from host_tools.virtual.trace_records import SHOWN, runs_of, state_of
 from raft.consensus.rpc import COMMAND
+from raft.interpreter import free_heap
 from raft.node.report.reporter import Reporter
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -18,7 +19,9 @@ SLOW = 10  # times as slow as the nodes' clocks
 HOP_MS = 700  # of a message, and of a deed such as a crash
 LEAD_IN_MS = 1500  # from a caption to its step, and from that to the next caption
 READING_MS = 55  # for each letter of a caption
-MAX_RECORDS = 10_000  # of one part. The last two parts are kept.
+# Of one part. The last two parts are kept, of this scenario and of the one before. A record takes
+# up to 500 bytes, so they take at most half of MicroPython's heap.
+MAX_RECORDS = min(10_000, (free_heap() or 1 << 30) // 4000)
 
 _latest: "list[Recording]" = []
 
@@ -38,6 +41,7 @@ class Recording:
         self._flying: dict[Message, list] = {}
         self._down: set[int] = set()
         self._cut: set[tuple[int, int]] = set()
+        self._opening = 0  # the records that give the state at the start of the part
         self._add_world()
 
     def records(self) -> "list[list]":
@@ -66,6 +70,7 @@ class Recording:
         for node in sorted(self._servers):
             self._add_state(self._servers[node], 1)
             self.add("n", node, "down" if node in self._down else "up", "", None)
+        self._opening = len(self._part)
 
     # Words
 
@@ -78,6 +83,9 @@ class Recording:
 
     def deed(self, text: str) -> None:
         self._now += HOP_MS
+        self.note(text)
+
+    def note(self, text: str) -> None:
         self.add("a", text, False)
 
     # Nodes
@@ -96,7 +104,7 @@ class Recording:
     def on_step(self, server: "Server", changed_from: int) -> None:
         _latest[:] = [self]
         self._add_state(server, changed_from)
-        if len(self._part) > MAX_RECORDS:
+        if len(self._part) > self._opening + MAX_RECORDS:
             self._start_part()
 
     def on_time(self, ms: int) -> None:

@@ -116,6 +116,8 @@ class Scenario:
         """
         if not isinstance(text, str):
             raise TypeError("a command is a text, such as 'x=1', not %r" % (text,))
+        if not isinstance(session, int):
+            raise TypeError("a session is a number, such as 1, not %r" % (session,))
         self._writes += 1
         core, data = self._running(node).core, command(text, session, self._writes)
         core.pass_time(NEWS_MS)  # In a burst, followers learn of commits later.
@@ -138,8 +140,12 @@ class Scenario:
         A node that doesn't exist yet is started with an empty flash.
         """
         ids = (nodes,) if isinstance(nodes, int) else nodes
+        if not ids:
+            raise ValueError("name the nodes that get the role")
         if role not in NEW_ROLES:
             raise ValueError("%r is none of the roles %s" % (role, ", ".join(NEW_ROLES)))
+        if not 0 <= priority <= 255:
+            raise ValueError("a priority is from 0 to 255, not %d" % priority)
         core = self._running(leader).core
         members = core.members
         for node in ids:
@@ -249,17 +255,24 @@ class Scenario:
         cores = [server.core for server in self.up()]
         ms = max([0] + [core.election_low - core.silence_ms for core in cores if not core.leading])
         self.recording.on_time(ms)
+        if ms and self.leader():
+            self.recording.note("%d ms pass on all nodes, without a heartbeat." % ms)
         for server in self.up():
             server.core.pass_time(ms)
             self.recording.on_step(server, 0)
         for node in nodes:
-            self.recording.add("a", "Node %d times out." % node, False)
+            self.recording.note("Node %d times out." % node)
             core = self[node].core
             core.election_elapsed = max(core.election_elapsed, core.timeout_ms())
-            self.tick(node)
+            self._tick(node, 0)
 
     def tick(self, node: int, ms: int = 0) -> None:
         """Let time pass on that node alone."""
+        if ms and not self._running(node).core.leading:  # A leader's time shows in its heartbeats.
+            self.recording.note("%d ms pass on node %d alone." % (ms, node))
+        self._tick(node, ms)
+
+    def _tick(self, node: int, ms: int) -> None:
         self._running(node).wait(ms)
         self.work(node)
 
@@ -270,7 +283,7 @@ class Scenario:
                 return
             self.recording.on_time(STEP_MS)
             for server in self.up():
-                self.tick(server.node, STEP_MS)
+                self._tick(server.node, STEP_MS)
             self.deliver_all()
 
     def win(self, node: int) -> Server:
@@ -304,8 +317,12 @@ class Scenario:
             self.deliver_one(-1)
 
     def lose(self, src: "Ids" = (), dst: "Ids" = ()) -> None:
-        for m in self.hold(src, dst):
+        lost = self.hold(src, dst)
+        for m in lost:
             self.recording.on_landed(m, False)
+        for sender in sorted({m.src for m in lost}):
+            receivers = _named(sorted({m.dst for m in lost if m.src == sender}))
+            self.recording.note("What node %d has sent to %s is lost." % (sender, receivers))
 
     def hold(self, src: "Ids" = (), dst: "Ids" = ()) -> "list[Message]":
         """Take these messages off the wire, until `release` puts them back."""
@@ -341,7 +358,7 @@ class Scenario:
         for inside in self._ids(nodes):
             for outside in set(self.members) - set(nodes):
                 self.cut.update([(inside, outside), (outside, inside)])
-        self.recording.deed("Cut off: %s." % _named(nodes))
+        self.recording.deed("Cut off: %s." % _named(self._ids(nodes)))
         self.recording.on_links(self.cut)
 
     def heal(self) -> None:
@@ -355,4 +372,5 @@ class Scenario:
 
 
 def _named(nodes: "Sequence[int]") -> str:
-    return ", ".join(["node %d" % node for node in nodes])
+    *others, last = [str(node) for node in nodes]
+    return "nodes %s and %s" % (", ".join(others), last) if others else "node " + last

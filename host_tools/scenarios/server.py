@@ -1,7 +1,7 @@
 """One node of a scenario: the shipped core over the shipped flash log, without a network."""
 
 from host_tools.scenarios.driver import drive
-from host_tools.scenarios.entries import commands_in, restored, snapshot_of
+from host_tools.scenarios.entries import commands_in, effects_of, restored, snapshot_of
 from host_tools.scenarios.recording import Recording, Witness
 from host_tools.virtual.hardware.nor import BLOCK_BYTES, NorFlash
 from raft.consensus.raft import Raft
@@ -129,7 +129,7 @@ class Server:
     @property
     def committed(self) -> "list[str]":
         """The commands that it knows to be committed, and so has applied."""
-        return commands_in(self.applied)
+        return effects_of(self.applied)
 
     def entries(self) -> "list[Entry]":
         """All entries of its log. Those that have left it are taken from `applied`."""

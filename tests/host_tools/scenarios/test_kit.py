@@ -62,6 +62,7 @@ def test_a_step_that_cant_be_taken_is_refused():
         lambda: s.read(2), lambda: s.transfer(1, 4), lambda: s.wipe(4), lambda: s.compact(2),
         lambda: s.compact(1, 10**6), lambda: s.change(1, 4, "peer"), lambda: s.change(1, 4, "out"),
         lambda: s.change(1, 0, "voter"), lambda: Scenario(3).compact(1),
+        lambda: s.change(1, 3, "voter", 256), lambda: s.change(1, (), "voter"),
     ):  # fmt: skip
         raises(ValueError, step)
 
@@ -72,6 +73,24 @@ def test_the_nodes_that_time_out_have_the_shortest_timeout():
     events = [record for record in s.recording.records() if record[0] == "v"]
     waited = [record[4]["timeout_ms"] for record in events if record[3] == "precandidate"]
     assert waited[:2] == [150, 150]
+
+
+def test_a_late_copy_of_a_forwarded_write_has_no_second_effect():
+    s = Scenario(3)
+    s.elect(1)
+    s.isolate(1)
+    s.write(1, "pay", session=1)
+    s.elect(2)
+    s.heal()
+    s.tick(2, 50)
+    s.deliver_all(lambda: not s[1].written)
+    forwarded = s.hold(1, 2)
+    for _ in range(2):
+        s.release(forwarded)
+        s.deliver_all()
+        s.compact(2)
+
+    assert (s[2].written, s[2].committed) == (["pay", "pay"], ["pay"])
 
 
 def test_a_refused_change_starts_no_node():
@@ -88,6 +107,7 @@ def test_logs_that_no_run_can_leave_are_refused():
         ([[1], [1]], "is a dict"), ({1: "11"}, "no list"), ({1: [1] * 1001}, "at most 1000"),
         ({1: [2, 1]}, "never fall"), ({1: [0]}, "never fall"), ({1: ["a"]}, "never fall"),
         ({1: [1, 3], 2: [2, 3]}, "Log Matching"), ({4: [1]}, "none of the ids"),
+        ({1: [1, 2], 2: [1, 1, 2]}, "Log Matching"),
     ):  # fmt: skip
         assert cause in str(raises(ValueError, Scenario, 3, Raft, 1, logs))
 

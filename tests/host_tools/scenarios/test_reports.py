@@ -61,7 +61,7 @@ def test_a_failed_test_ends_with_its_steps_its_logs_and_a_page(tmp_path):
 
 def test_micropython_plays_all_scenes_in_its_default_heap():
     source = "from host_tools.scenarios.scenes import *; "
-    source += "print(sum([bool(scene()) for scene in SCENES.values()]))"
+    source += "Scenario(7).run(3000); print(sum([bool(scene()) for scene in SCENES.values()]))"
     path = {"MICROPYPATH": ".frozen:.:firmware"}
 
     command = [*need_micropython(), "-c", source]
@@ -86,6 +86,18 @@ def test_many_entries_that_commit_at_once_get_one_line():
     commits = [line for line in lines(scenes.SCENES["Figure 7"]()) if "commits" in line]
 
     assert commits == ["Node 1 commits entries 1 to 11."]
+
+
+def test_a_report_tells_the_time_that_passes_and_the_messages_that_are_lost():
+    s = Scenario(3)
+    s.elect(1)
+    s.tick(3, 20)
+    s.timeout(2)
+    s.lose()
+
+    told = as_text(s.recording.records())
+    assert "20 ms pass on node 3 alone.\n150 ms pass on all nodes, without a heartbeat." in told
+    assert "What node 2 has sent to nodes 1 and 3 is lost." in told
 
 
 def test_a_handover_is_told_as_one():
