@@ -30,6 +30,7 @@ ABOUT_JOBS = (
     "app_failed", "incomplete", "failing", "ended", "misfit", "no_time", "clock",
 )  # fmt: skip
 TOO_SOON = "since that would follow the last run too soon"
+MAY_START = "it may start by itself at any moment: cut its power before you work on it"
 UNITS_S = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
 PART = r"(\d{1,9}(?:\.\d+)?) ?(s|min|m|h|d|w) ?"
 
@@ -178,10 +179,13 @@ def _list(client: Client, as_json: bool) -> None:
         click.echo(json.dumps([asdict(job) for job in found]))
     elif found:
         stops = {job.name: _stop_line(client, job.name) for job in found if job.paused_s is None}
+        locks = {name for one in surveyed.boards.values() for name in one.fields.get("locks", ())}
         _print(client.cluster, found, stops)
         for job in found:
             if f"job {job.name}" not in named:  # The verdict's `overrun` says all about it.
                 _print_notes(job, bool(client.busy_nodes), stops.get(job.name, ""))
+            if job.name not in locks and _may_start_unannounced(job):
+                click.echo(_safe(f"job {job.name}: {MAY_START}"))
             if job.skips_utc and not job.problem:
                 when = time_of_day.shown(client.cluster, job.skips_utc)
                 click.echo(_safe(f"job {job.name}: it skips {when}, {TOO_SOON}"))
@@ -272,6 +276,17 @@ def _next(cluster: Cluster, job: Job) -> str:
     if job.next_utc:
         parts.append(time_of_day.shown(cluster, job.next_utc))
     return ", ".join(parts) or "unknown"
+
+
+def _may_start_unannounced(job: Job) -> bool:
+    """Whether it is neither going on nor held back, and the table can't name its next start."""
+    if not job.boards or job.paused_s != 0 or job.lock_paused_s != 0:
+        return False
+    if not job.is_schedule:
+        return not job.holder
+    has_time = job.next_in_s is not None or bool(job.next_utc)
+    is_named = has_time and job.problem in ("", "overdue")
+    return job.shown_result != schedules.RUNNING and not is_named
 
 
 def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:

@@ -564,16 +564,16 @@ class Status:
 
     @property
     def activity(self) -> Mapping[str, Sequence[int]] | None:
-        """For each active job: whether an output is on, and the seconds left of its run."""
+        """For each active job: whether an output is on, and the seconds left of its run's step."""
         return self.fields.get("active")
 
     @property
     def has_output_on(self) -> bool:
-        return any(is_on for is_on, _ in (self.activity or {}).values())
+        return any(is_on for is_on, *_ in (self.activity or {}).values())
 
     @property
     def is_in_run(self) -> bool:
-        return any(left_s for _, left_s in (self.activity or {}).values())
+        return any(left_s for _, left_s, *_ in (self.activity or {}).values())
 
 
 Statuses = Mapping[int, Status]

@@ -130,7 +130,7 @@ def _remedy(jobs: list[_Job]) -> str:
     if not jobs:
         return "start a board that has this job"
     if failed := [job.node for job in jobs if job.state == "failed"]:
-        return f"`raftctl logs {failed[0]}` shows the traceback"
+        return f"`raftctl logs {failed[0]}` shows the cause"
     if any(job.state == "declined" for job in jobs):
         return "fix what makes the job give way"
     if all(job.state == "done" for job in jobs):

@@ -56,7 +56,7 @@ TABLE = {
         "no_holder": "correct what each board reports of it in `raftctl status`",
         "overrun": "check what should switch that output off, such as a float switch, or raise "
         "`max_on_s`; then `raftctl jobs --unpause NAME`",
-        "failed": "`raftctl logs BOARD` shows the traceback",
+        "failed": "`raftctl logs BOARD` shows the cause",
         "cut": "`raftctl jobs NAME` shows why; the next run ends this report",
         "missed": "`raftctl jobs --run NAME` makes up for it",
         "time": TIME_REMEDY,

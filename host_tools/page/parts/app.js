@@ -140,6 +140,7 @@ export class App {
       this.verdict.noteBasis([
         [...this.jobs.values()].flatMap(({ state }) => state ? [state.cut, state.missed, state.problem] : []),
         own.filter((board) => board.isFaulty || board.isFresh && !board.leader).map(({ id, isFaulty }) => [id, isFaulty]),
+        own.flatMap(({ jobs }) => [...jobs].filter(([, [state]]) => state === "failed").map(([job]) => job)),
         settings.map((row) => row.stored === null), this.readings.map(([, value]) => value === null), this.wasCurrent,
       ]);
     }

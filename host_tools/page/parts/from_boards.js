@@ -14,6 +14,7 @@ import { ASKING, NO_ANSWER } from "./words.js";
  * @property {any[]|null} [row] its latest; null if it didn't reply
  * @property {string} [refusal] the reason, if it has refused the latest request
  * @property {number} askedAt when its row was last requested
+ * @property {number} [heardAt] when the latest request began that it has answered
  * @property {number} dueAt before which it isn't requested again
  */
 
@@ -81,8 +82,18 @@ function noteMove(peer, replying) {
   if (replying && !replying.row) [replying.url, peer.url] = [peer.url, replying.url || peer.url];
 }
 
-/** @param {Peer} peer @param {unknown} error */
-function noteFailure(peer, error) {
+/** @param {Peer} peer @param {any[]} row @param {number} began its request @param {number} at its time */
+function noteRow(peer, row, began, at = began) {
+  peer.heardAt = Math.max(peer.heardAt ?? 0, began);
+  noteReports([peer.row = row], at);
+}
+
+/**
+ * A board that has answered a later request isn't silent: this one may have waited for a leader.
+ * @param {Peer} peer @param {unknown} error @param {number} began the request
+ */
+function noteFailure(peer, error, began) {
+  if (!(error instanceof Refusal) && (peer.heardAt ?? 0) > began) return;
   peer.row = null;
   peer.refusal = error instanceof Refusal ? error.message : "";
   peer.dueAt = Date.now() + (error instanceof Refusal && error.status === WRONG ? REFUSED_MS : PEER_MS);
@@ -98,17 +109,18 @@ async function read(verdictS) {
   let refusal;
   for (const peer of [serving, ...others.sort((one, other) => +!one.row - +!other.row)]) {
     if (best ? !peer.row?.[3] : peer !== serving && !peer.row && peer.dueAt > Date.now() + PEER_MS) continue;
+    const began = Date.now();
     try {
-      const began = Date.now(), rows = await post(peer, "state", "", `${verdictS}`);
+      const rows = await post(peer, "state", "", `${verdictS}`);
       const isCurrent = isCurrentState(rows), row = rows.find(([type]) => type === "board");
       if (!row) throw new Error("the reply is incomplete");
-      noteReports([peer.row = row], began);
+      noteRow(peer, row, began);
       peer.askedAt = Math.max(peer.askedAt, began);
       if (isCurrent || !best) best = [peer, rows];
       if (isCurrent) break;
     } catch (error) {
       if (peer === serving && error instanceof Refusal) refusal = error;
-      noteFailure(peer, error);
+      noteFailure(peer, error, began);
     }
   }
   if (!best) setText(at("notice"), "");
@@ -161,10 +173,11 @@ async function readBoard(peer) {
   try {
     const [row] = await post(peer, "board");
     if (row[0] !== "board") throw new Refusal(0, row[1]);
-    noteReports([peer.row = row], (began + Date.now()) / 2);
+    noteRow(peer, row, began, (began + Date.now()) / 2);
     peer.dueAt = 0;
   } catch (error) {
-    noteFailure(peer, error);
+    peer.dueAt = 0;
+    noteFailure(peer, error, began);
   }
 }
 

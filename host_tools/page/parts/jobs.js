@@ -94,16 +94,23 @@ export class JobCard {
     this.dueMs = steadied(this.dueMs, dueMs, DUE_ERROR_S);
     this.pauseEndMs = steadied(this.pauseEndMs, job.at + 1000 * (state?.paused_s || NaN), DUE_ERROR_S, PAUSE_ERROR_S);
     setText(this.skip, skipText(state));
-    if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, this.pauseEndMs, this.dueMs));
-    else if (isPaused) setText(this.next, `When last known, it was ${isStopped(job.state) ? "stopped" : "paused"}.`);
-    else if (!picture.isCurrent && !isRunning && !this.isLock()) setText(this.next, MAY_START);
-    else if (isSchedule) setText(this.next, "The next run's time isn't known.");
-    else if (holder || this.isFree()) setText(this.next, "");
-    else if (picture.boards.some((board) => board.role === ASKING)) setText(this.next, "Still asking the boards…");
-    else setText(this.next, `No board that this page can read ${this.isLock() ? "holds" : "is running"} it.`);
+    const named = state && (isSchedule || isPaused) ? nextRun(state, this.pauseEndMs, this.dueMs)
+      : isPaused && `When last known, it was ${isStopped(job.state) ? "stopped" : "paused"}.`;
+    // Whatever keeps the page from naming the next start, it warns of it.
+    const warning = isRunning || this.isLock() ? "" : MAY_START;
+    const why = warning && !picture.isCurrent ? "" : this.unnamedText(isSchedule, holder);
+    setText(this.next, named || `${why} ${warning}`.trim());
     if (state && isSchedule) this.history.follow(job, holder?.id ?? 0);
     if (isSchedule) this.history.draw(job.state, this.watch);
     this.outcome.draw(picture, this.badge.textContent);
+  }
+
+  /** In place of the next start. @param {boolean} isSchedule @param {Board|undefined} holder */
+  unnamedText(isSchedule, holder) {
+    if (isSchedule) return "The next run's time isn't known.";
+    if (holder || this.isFree()) return "";
+    if (this.boards.some((board) => board.role === ASKING)) return "Still asking the boards…";
+    return `No board that this page can read ${this.isLock() ? "holds" : "is running"} it.`;
   }
 
   /** Whether it is only a lock, which nobody holds between two uses. */
@@ -151,7 +158,7 @@ export class JobCard {
     const working = boards.filter((one) => one.isFresh && one.leader);
     const isReady = working.some((one) => ["waiting", "running"].includes(one.jobs.get(this.name)?.[0]));
     if (isCut) return `${cause} The run won't be continued.`;
-    if (isReady) return `${cause} ${isGone ? "Another" : "A"} board takes over.`;
+    if (isReady) return `${cause} ${isGone ? "Another" : "A"} board takes over, unless it is too late for this run.`;
     if (working.length) return `${cause} No board that this page can read is ready to take over. The run may go on once one is.`;
     return `${cause} The run goes on by itself when enough boards are in touch again, unless it is too late by then.`;
   }
@@ -182,14 +189,17 @@ function skipText(state) {
   return ms > Date.now() && !state.problem ? `The run of ${moment(ms)} is skipped, since it would follow the last run too soon.` : "";
 }
 
-/** @param {any} state @param {number} pauseEndMs @param {number} dueMs by the holder, or NaN */
+/**
+ * Empty if a run may start at a time that isn't known, as when it waits for something.
+ * @param {any} state @param {number} pauseEndMs @param {number} dueMs by the holder, or NaN
+ */
 function nextRun(state, pauseEndMs, dueMs) {
   if (isStopped(state)) return "Stopped until you end that. First check what should switch it off.";
   if (state.paused_s === null) return "Paused until you end that.";
   if (state.paused_s) return `Paused until ${moment(pauseEndMs)}.`;
   if (state.problem === "paused") return "No run starts until that has ended.";
   const ms = 1000 * state.next_utc || dueMs;
-  if (Number.isNaN(ms) || state.problem === "setting") return "The next run's time isn't known.";
+  if (Number.isNaN(ms) || state.problem && state.problem !== "overdue") return "";
   const left = (ms - Date.now()) / 1000;
   return left < 1 ? "The next run is due." : `Next run ${moment(ms)}, in ${duration(left)}.`;
 }

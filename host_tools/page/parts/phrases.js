@@ -31,6 +31,8 @@ const REASONS = [
   [OUTAGE, "too few boards are in touch with each other"],
   [/^run \d+ hasn't ended$/, "a run is going on"],
   [/^the output of .* is busy with another job.*/s, "its output is in use or has to rest, or a reading is missing. Try again later"],
+  [/^LockLost\(.*: pin (\d+) was on for l.*/, "pin $1 was on for longer than its safety limit"],
+  [/^LockLost\(.*/, "its board lost the right to switch its outputs"],
   [/^GiveWay\((['"])(.*?)(\1,?\)?)?$/, "no board could do it: $2"],
   [/^([A-Z]\w*(Error|Exception))\((['"]?)(.*?)\3?,?\)?$/, "the app failed with $1 $4"],
 ];

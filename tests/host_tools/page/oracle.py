@@ -22,6 +22,7 @@ return {
   first: text(".job li"), boards: each(".board", (one) => [one.dataset.board, one.textContent]),
   runs: [...document.querySelectorAll(".job li")].map((one) => [+one.dataset.run, one.textContent]),
   skip: text(".job .skip"), reading: text(".reading"),
+  has_runs: !document.querySelector(".job .buttons button")?.hidden,
   settings: each(".setting", (one) => [one.querySelector("label").title,
     [one.querySelector("input, textarea").value, text(".note", one), text(".outcome", one)]]),
 };
@@ -67,7 +68,7 @@ class Oracle:
         shown = self.shown = self.site.browser.driver.execute_script(READ)
         running = _running_on(shown["badge"])
         on = {int(board) for board, line in shown["boards"].items() if line.endswith(": on")}
-        assert running == _running_on(shown["first"]), shown
+        assert running == _running_on(shown["first"]) or not shown["has_runs"], shown
         assert ("interrupted" in shown["badge"]) == (": interrupted" in shown["first"]), shown
         assert on <= running, shown
         for board in running:

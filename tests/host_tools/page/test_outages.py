@@ -102,8 +102,8 @@ def pull_the_plug_of_the_run(oracle):
 def test_a_run_whose_board_dies_is_interrupted_until_another_takes_over(oracle):
     site = oracle.site
     first, _ = pull_the_plug_of_the_run(oracle)
-    takeover = f"Board {first} doesn't answer. Another board takes over."
-    oracle.until(lambda shown: shown["activity"] == takeover)
+    takeover = f"Board {first} doesn't answer. Another board takes over, unless it is too late"
+    oracle.until(lambda shown: shown["activity"].startswith(takeover))
 
     oracle.until(lambda _: site.pumping())
 

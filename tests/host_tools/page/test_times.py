@@ -5,6 +5,7 @@ from contextlib import contextmanager
 import pytest
 from selenium.webdriver import Keys
 
+from host_tools.cli.commands import jobs as jobs_command
 from host_tools.client import NotCommitted
 from tests.host_tools.page.deeds import play
 from tests.host_tools.page.oracle import Oracle
@@ -24,6 +25,22 @@ async def pump(run):
     await run.sleep(%d)
 """
 RARELY = WATERING % ("every_s=3000, resume=True", 60)
+FOR_EVER = """
+@node.exclusive("pump")
+async def pump(number):
+    relay.on()
+    await asyncio.sleep(9999)
+"""
+# A wait outside of steps, a rest before each step, and two steps that are alike
+IN_STEPS = """
+@node.schedule("pump", every_s=3000)
+async def pump(run):
+    await asyncio.sleep(12)
+    for seconds in 20, 20, 30:
+        relay.on()
+        await run.sleep(seconds)
+        relay.off()
+"""
 
 
 @pytest.fixture(scope="module")
@@ -106,6 +123,63 @@ def test_a_stop_after_overruns_has_one_name_and_keeps_its_cause_in_sight(watchin
         site.click("End the stop")
         shown = oracle.until(lambda shown: shown["badge"] != "stopped")
         assert (shown["badge"], shown["outcome"]) == ("paused", "The stop is over.")
+
+
+def listed(site, capsys):
+    """The output of `raftctl jobs`."""
+    capsys.readouterr()
+    with site.pump.computer.client() as client:
+        jobs_command._list(client, False)
+    return capsys.readouterr().out
+
+
+@pytest.mark.parametrize("app", [FOR_EVER, WATERING % ("every_s=30", 25)], ids=["job", "schedule"])
+def test_the_start_after_a_first_overrun_is_announced(watching, capsys, app):
+    with watching(app, max_on_s=15) as (site, oracle):
+        oracle.until(lambda shown: shown["badge"].startswith("running"))
+        assert "by itself" not in oracle.shown["next"] + listed(site, capsys)
+        oracle.until(lambda shown: shown["badge"] in ("idle", "not running"))
+
+        output = listed(site, capsys)
+        assert "may start by itself" in output and "traceback" not in output
+        assert not site.pumping()
+        oracle.until(lambda shown: site.pumping() or "may start by itself" not in shown["next"])
+        assert site.pumping() or oracle.shown["badge"].startswith("running")
+
+        oracle.until(lambda shown: shown["badge"] == "stopped")
+        assert "by itself" not in oracle.shown["next"] + listed(site, capsys)
+
+
+def test_a_requested_run_that_waits_for_a_rest_is_announced(watching):
+    with watching(WATERING % ("every_s=3000", 5), 45, min_off_s=40) as (site, oracle):
+        oracle.until(lambda shown: ": done" in shown["first"] and ", in " in shown["next"])
+
+        site.click("Run now")
+
+        oracle.until(lambda shown: "may start by itself" in shown["next"], 10)
+        assert "Next run" not in oracle.shown["next"] and not site.pumping()
+        assert site.simulation.run(45, site.pumping)
+
+
+def test_the_time_left_is_that_of_the_step(watching):
+    with watching(IN_STEPS, 15, min_off_s=12) as (site, oracle):
+        for _ in range(3):
+            assert site.simulation.run(60, site.pumping)
+            oracle.watch(8)
+            end_s = site.now() + seconds_in(oracle.shown["activity"])
+
+            assert site.simulation.run(60, lambda: not site.pumping())
+            assert site.now() == pytest.approx(end_s, abs=3)
+
+
+def test_a_board_whose_state_waits_for_a_leader_is_not_silent(watching):
+    with watching(WATERING % ("every_s=3000", 5), 70) as (site, oracle):
+        unplug_all_but(site, 1)
+        for _ in range(50):
+            site.wait(0.2)
+            oracle.check()
+            assert "No board" not in oracle.shown["verdict"]
+            assert "doesn't answer" not in oracle.shown["boards"]["1"]
 
 
 def test_a_time_that_is_moved_to_later_today_says_why_it_is_skipped(watching):

@@ -67,6 +67,13 @@ def test_an_apps_own_reason_keeps_its_words(call, reason, words):
     assert call("reasonText(arguments[0])", reason) == words
 
 
+def test_a_lost_lock_has_words_although_the_board_shortens_its_reason(call):
+    reason = "LockLost('lock 1 of pump: pin 26 was on for longer than max_"
+
+    assert call("reasonText(arguments[0])", reason).endswith("longer than its safety limit")
+    assert "LockLost" not in call("reasonText(arguments[0])", reason[:30])
+
+
 def test_a_verdict_names_boards_and_labels(call):
     verdict = "Not healthy: node 1 doesn't answer; job bed_a on node 2 is overdue."
 

@@ -43,13 +43,13 @@ def _lacking(job) -> list:
 
 
 def _activity(job) -> list:
-    """[whether an output is on, or None if it has none; the seconds left of its run's sleeps]
+    """[whether an output is on, or None if it has none; the seconds left of its run's step]
 
     True follows while a schedule holds this shared lock without a run, as during an output's rest.
     """
     levels = [output.is_active for output in job.outputs]
     run = job.schedule and job.schedule.view.run
-    left_s = max(0, run.planned_s - run.seconds()) if run else 0
+    left_s = run.life.left_ms // 1000 if run else 0
     waits = [True for one in job.sharers if one.shared.taking and not one.view.run]
     return [any(levels) if levels else None, left_s] + waits
 
