@@ -75,8 +75,12 @@ class Scenario:
         newest = max([0] + [log[-1] for log in terms.values() if log])
         for node in sorted(terms):
             self[node].replace_flash(entries(1, *terms[node]), newest)
-        self.properties.take_as_committed(entries(1, *committed_terms(list(terms.values()))))
+        committed = entries(1, *committed_terms(list(terms.values())))
+        self.properties.take_as_committed(committed)
         self.recording.clear()
+        if committed:
+            what = "The given logs imply a commit of entry %d, which no node knows of yet."
+            self.recording.note(what % len(committed))
 
     def _draw(self, low: int, high: int) -> int:
         """`random` would differ between the interpreters."""
@@ -194,7 +198,8 @@ class Scenario:
 
     def wipe(self, node: int, knows: bool = True) -> Server:
         """The node loses its flash, and starts again. If it knows that, it is in doubt."""
-        self.recording.deed("Node %d loses its flash, and starts empty." % self[node].node)
+        how = "in doubt" if knows else "as if it were new"
+        self.recording.deed("Node %d loses its flash, and starts %s." % (self[node].node, how))
         self.down.discard(node)
         self[node].replace_flash(doubt=MAX_NUMBER if knows else 0)
         return self[node]

@@ -53,6 +53,7 @@ class Story:
         self._queues: defaultdict[str, deque[Waiting]] = defaultdict(deque)
         self._campaigns: defaultdict[tuple[object, object], Campaign] = defaultdict(Campaign)
         self._hindsights: defaultdict[str, Hindsight] = defaultdict(Hindsight)
+        self._voters: dict[object, list[str]] = {}  # by node, as it has last reported them
         self._shown_at = -math.inf
 
     def told(self, items: Iterable[Item], hold_s: float = HOLD_S) -> list[Item]:
@@ -125,7 +126,11 @@ class Story:
         """Note the line as shown, and add the count to a vote."""
         item = waiting.item
         words, campaign = item.words, self._campaign_of(item)
-        if campaign:
+        if item.what == "members":
+            self._voters[item.node] = str(item.facts.get("voters")).split(",")
+        if campaign and item.what == "voted" and self._is_no_voter(item, campaign):
+            words = f"it votes for node {item.facts['candidate']}, but isn't one of its voters"
+        elif campaign:
             campaign.has_asked |= item.what in ("precandidate", "candidate")
             campaign.has_won |= item.what in ("leader", "follower", "stat")
             if item.what in ("candidate", "voted"):
@@ -139,6 +144,11 @@ class Story:
         is_held = 0 < self._shown_at - item.at < 2 * HOLD_S
         self._shown_at = self._shown_at if is_held else item.at
         return replace(item, at=self._shown_at, words=words)
+
+    def _is_no_voter(self, item: Item, campaign: Campaign) -> bool:
+        """A successor also asks the leader that was removed, so that it learns of the new term."""
+        voters = self._voters.get(item.facts["candidate"], [])
+        return 0 < len(voters) == campaign.voters and str(item.node) not in voters
 
     def _with_count(self, item: Item, campaign: Campaign) -> str:
         votes = f"{len(campaign.votes)} of {campaign.voters} votes"

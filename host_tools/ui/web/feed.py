@@ -32,6 +32,7 @@ class Feed:
         self._uncommitted: dict[tuple[int, int], bool] = {}  # commands of clients
         self._asked: dict[tuple[int, int], int] = {}  # by session and number: the leader
         self._skipped: dict[int, bool] = {}  # by index: committed commands without an effect
+        self._have_dropped: set[int] = set()  # entries, since their last state
         self._story, self._on_line = Story(nodes), on_line
 
     def hear(self, items: Iterable[Item] = (), hold_s: float = HOLD_S) -> None:
@@ -84,11 +85,16 @@ class Feed:
             for index, term in self.logs[node].items():
                 if index <= state.get("commit", 0):
                     self._uncommitted.pop((index, term), None)
-        if state.get("role") != "leader" or "commit" not in before:
+        leads, has_dropped = state.get("role") == "leader", node in self._have_dropped
+        self._have_dropped.discard(node)
+        if "commit" not in before:
             return
-        self._take_commits(node, before["commit"] + 1, state["commit"])
-        if state.get("voters") != before.get("voters"):
-            self._on_line(node, f"The voters are now {text.nodes(state['voters'])}.", "members")
+        if leads:
+            self._take_commits(node, before["commit"] + 1, state["commit"])
+        # A change holds where it is in the log, and only until that entry is dropped.
+        if state.get("voters") != before.get("voters") and (leads or has_dropped):
+            voters = text.nodes(state["voters"])
+            self._on_line(node, f"Node {node} now counts {voters} as the voters.", "members")
 
     def _take_commits(self, node: int, first: int, last: int) -> None:
         indexes = range(max(first, last - MAX_ENTRIES), last + 1)
@@ -111,6 +117,7 @@ class Feed:
         elif not begins and first in log:
             dropped = self._named(first, log[first]) + " and all after it" * (first + 1 in log)
             self._on_line(node, f"Node {node} drops {dropped}.", "drop")
+            self._have_dropped.add(node)
         while log and (begins or next(reversed(log)) >= first):
             log.popitem()
         terms = [

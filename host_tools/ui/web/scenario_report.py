@@ -7,7 +7,7 @@ from host_tools.ui.web.feed import Feed, narrated
 from host_tools.ui.web.history import Record, packed
 
 STEPS, ENTRIES = 20, 13  # the last of each that a report shows; Figure 7 fits
-MAX_CELL = 24
+MAX_CELL = 28
 
 
 def as_page(
@@ -42,6 +42,7 @@ def _column(feed: Feed, node: int, life: str) -> Iterator[str]:
     for index in _indexes(feed):
         if term := feed.logs[node].get(index):
             words = "".join(filter(str.isprintable, feed.texts.get((index, term), "")))
-            yield f"t{term}{'*' if index <= state['commit'] else ' '} {words}"[:MAX_CELL]
+            cell = f"t{term}{'*' if index <= state['commit'] else ' '} {words}"
+            yield cell if len(cell) <= MAX_CELL else f"{cell[: MAX_CELL - 3]}..."
         else:
             yield "snapshot" if index <= state["snapshot"] else "-"

@@ -100,6 +100,33 @@ def test_a_report_tells_the_time_that_passes_and_the_messages_that_are_lost():
     assert "What node 2 has sent to nodes 1 and 3 is lost." in told
 
 
+def test_a_removed_leaders_vote_is_not_counted():
+    s = Scenario(3)
+    s.elect(1)
+    s.change(1, 1, "out")
+    s.deliver_all()
+
+    assert [line for line in lines(s) if " votes for node 2" in line] == [
+        "Node 3 votes for node 2, which now has 2 of 2 votes.",
+        "Node 1 votes for node 2, but isn't one of its voters.",
+    ]
+
+
+def test_a_change_of_the_voters_is_told_of_its_node_and_so_is_its_undoing():
+    s = Scenario(3)
+    s.elect(1)
+    s.isolate(1)
+    s.change(1, 3, "out")
+    s.elect(2)
+    s.heal()
+    s.beat(2)
+
+    assert [line for line in lines(s) if "as the voters" in line] == [
+        "Node 1 now counts nodes 1 and 2 as the voters.",
+        "Node 1 now counts nodes 1, 2 and 3 as the voters.",
+    ]
+
+
 def test_a_handover_is_told_as_one():
     s = Scenario(3)
     s.elect(1)

@@ -74,6 +74,21 @@ def test_the_store_is_what_the_drawn_logs_add_up_to_after_writes_on_both_sides(t
         assert browser.errors() == []
 
 
+def test_a_node_that_is_added_without_a_leader_is_a_new_one(tmp_path):
+    with opened() as browser, viewed(tmp_path, "--nodes", "1", "--slow", "1") as address:
+        browser.driver.get(address)
+        browser.choose(".node.leader")
+        browser.press("Kill")
+        browser.one(".node.down")
+
+        browser.one("#network summary").click()
+        browser.press("Add a node")
+
+        browser.wait(lambda: "You add node" in browser.text("#events"))
+        assert "You add node 2" in browser.text("#events")
+        assert browser.all(".node.down[data-node='1']")
+
+
 def test_a_write_without_a_majority_fails_with_the_count_of_the_voters(tmp_path, monkeypatch):
     monkeypatch.setattr(controller, "CLIENT_S", 2.0)
     cluster, told = own_cluster(tmp_path / "cluster.toml", 3), []

@@ -5,7 +5,7 @@ import { Cards } from "view/cards.js";
 import { drawLegend } from "view/legend.js";
 import { connect, toast } from "view/live.js";
 import { Logs, made } from "view/logs.js";
-import { leaderOf, Run, shownNodes } from "view/model.js";
+import { furthestOf, leaderOf, Run, shownNodes } from "view/model.js";
 import { headlineOf, isSure, Panel } from "view/panel.js";
 import { Player } from "view/player.js";
 import { Ring } from "view/ring.js";
@@ -121,7 +121,7 @@ for (const id of ["delay", "loss"]) {
 }
 at("mend").onclick = () => act?.("sever", { pairs: [] });
 at("more").onclick = () => {
-  const { voters = [], others = [] } = leaderOf(run.head) ?? {};
+  const { voters = [], others = [] } = leaderOf(run.head) ?? furthestOf(run.head) ?? {};
   const spare = [...run.head.nodes.keys()].find((id) => ![...voters, ...others].includes(id));
   if (spare && isSure(run.head, `Add node ${spare} to the cluster?`)) act?.("add", { node: spare });
   if (!spare) toast("All nodes of this cluster are members: remove one first.");

@@ -93,6 +93,10 @@ export const standingOf = (node, state) => {
   return node.role === "learner" ? "may not vote" : "";
 };
 
+/** @param {State} state @returns {Node|undefined} the node that knows of the most commits, be it down */
+export const furthestOf = (state) =>
+  [...state.nodes.values()].filter((node) => node.voters?.length).sort((a, b) => (b.commit ?? 0) - (a.commit ?? 0))[0];
+
 /** @param {ReturnType<typeof standingOf>} standing @returns {string} its class in page.css */
 export const styleOf = (standing) =>
   standing === "removed" || standing === "no member" ? "outside" : standing && "non-voter";
