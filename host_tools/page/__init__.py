@@ -11,8 +11,8 @@ PARTS = Path(__file__).resolve().parent / "parts"
 TEXTS = {file.name: file.read_text("utf-8") for file in PARTS.glob("[a-z]*.*")}
 # Each imports only earlier ones.
 MODULES = (
-    "dom", "words", "phrases", "reports", "outcome", "runs", "history", "jobs", "readings",
-    "settings", "boards", "verdict", "app",
+    "dom", "words", "phrases", "reports", "outcome", "runs", "history", "next_start", "jobs",
+    "readings", "settings", "boards", "verdict", "app",
 )  # fmt: skip
 IMPORT = re.compile(r"^import .*;$|^export ", re.M)
 COMMENT = re.compile(r"^ *//.*|/\*\*(?s:.*?)\*/", re.M)  # a whole line, or JSDoc

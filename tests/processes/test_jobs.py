@@ -158,7 +158,7 @@ def test_a_run_is_put_on_a_board_stopped_paused_and_listed(garden):
     run(garden, "jobs", "--pause", "pump", "--for", "1d12h")
 
     assert "paused" in run(garden, "jobs", "--run", "pump", status=2).stderr
-    assert "paused for another 1d1" in run(garden, "jobs").stdout
+    assert "paused for at least another 1d1" in run(garden, "jobs").stdout
     until(lambda: "paused for another 1d1" in run(garden, "status").stdout)
     until(lambda: "stopped on request" in run(garden, "jobs", "pump").stdout)
     assert json.loads(run(garden, "jobs", "pump", "--json").stdout)[0]["board"] == 3

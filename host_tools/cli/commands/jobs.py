@@ -1,6 +1,7 @@
 """`raftctl jobs`"""
 
 import json
+import math
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -15,6 +16,7 @@ from host_tools.cli.options import cluster_option, json_option, timeout_option
 from host_tools.client import Client, ClusterError, Job, Run, run_request
 from host_tools.client.jobs import STATUS_S, can_stop_waiting_run, holds_of, overrun_pin, read
 from host_tools.client.reports import schedules
+from host_tools.client.reports.next_start import Start, earliest_start
 from host_tools.client.transport import busy
 from host_tools.config.cluster import Cluster
 from host_tools.device.messages.log_parser import UNPRINTABLE
@@ -180,12 +182,14 @@ def _list(client: Client, as_json: bool) -> None:
     elif found:
         stops = {job.name: _stop_line(client, job.name) for job in found if job.paused_s is None}
         locks = {name for one in surveyed.boards.values() for name in one.fields.get("locks", ())}
-        _print(client.cluster, found, stops)
+        starts = {job.name: _start(client, job) for job in found}
+        _print(client.cluster, found, stops, starts)
         for job in found:
+            start = starts[job.name]
             if f"job {job.name}" not in named:  # The verdict's `overrun` says all about it.
-                _print_notes(job, bool(client.busy_nodes), stops.get(job.name, ""))
-            if job.name not in locks and _may_start_unannounced(job):
-                click.echo(_safe(f"job {job.name}: {MAY_START}"))
+                _print_notes(job, start, bool(client.busy_nodes), stops.get(job.name, ""))
+            if job.name not in locks and (warning := _warning(job, start)):
+                click.echo(_safe(f"job {job.name}: {warning}"))
             if job.skips_utc and not job.problem:
                 when = time_of_day.shown(client.cluster, job.skips_utc)
                 click.echo(_safe(f"job {job.name}: it skips {when}, {TOO_SOON}"))
@@ -196,6 +200,11 @@ def _list(client: Client, as_json: bool) -> None:
             click.echo(trouble.line)
     if client.busy_nodes:
         click.echo(busy.explained(client.busy_nodes, "exclusive jobs may be missing"), err=True)
+
+
+def _start(client: Client, job: Job) -> Start:
+    held_s = schedules.held_s(holds_of(client, job.name)) if job.paused_s else 0
+    return earliest_start(job, schedules.pause_left_s(held_s))
 
 
 def _history(client: Client, name: str, as_json: bool) -> None:
@@ -233,7 +242,9 @@ def _when(cluster: Cluster, utc: int | None, age_s: int | None, min_age_s: int |
     return "at least " * (age_s is None) + f"{duration(1000 * min_age_s)} ago"
 
 
-def _print(cluster: Cluster, found: list[Job], stops: dict[str, str]) -> None:
+def _print(
+    cluster: Cluster, found: list[Job], stops: dict[str, str], starts: dict[str, Start]
+) -> None:
     """stops: by job, its `_stop_line`."""
     names = "job", "holder", "last run", "next run", "runs", "cut", "missed"
     table = tables.plain_table(*names, left=("job", "last run", "next run"))
@@ -242,15 +253,17 @@ def _print(cluster: Cluster, found: list[Job], stops: dict[str, str]) -> None:
     for job in found:
         cells: list[object] = ["not scheduled", "paused" * job.skips_next]
         if job.is_schedule:
-            cells = [_last(cluster, job), _next(cluster, job), job.runs, job.cut, job.missed]
+            next_run = _next(cluster, job, starts[job.name])
+            cells = [_last(cluster, job), next_run, job.runs, job.cut, job.missed]
         if stops.get(job.name):
             cells[1] = "stopped"
         table.add_row(*(Text(_safe(cell)) for cell in (job.name, job.holder or UNTOLD, *cells)))
     tables.console().print(table)
 
 
-def _print_notes(job: Job, is_any_busy: bool, stop: str) -> None:
-    for line in [stop] if stop else (f"job {job.name}: {one}" for one in _notes(job, is_any_busy)):
+def _print_notes(job: Job, start: Start, is_any_busy: bool, stop: str) -> None:
+    notes = (f"job {job.name}: {one}" for one in _notes(job, start, is_any_busy))
+    for line in [stop] if stop else notes:
         click.echo(_safe(line))
 
 
@@ -267,29 +280,36 @@ def _last(cluster: Cluster, job: Job) -> str:
     return f"{words}, {when}" if when else words
 
 
-def _next(cluster: Cluster, job: Job) -> str:
+def _next(cluster: Cluster, job: Job, start: Start) -> str:
     if job.is_requested:
         return "requested"
-    if job.skips_next:
+    if start.is_skipped:
         return "paused"
     parts = [] if job.next_in_s is None else [f"in {duration(1000 * max(0, job.next_in_s))}"]
     if job.next_utc:
         parts.append(time_of_day.shown(cluster, job.next_utc))
+    if job.skips_next:
+        parts.append("unless still paused" if parts else "paused")
     return ", ".join(parts) or "unknown"
 
 
-def _may_start_unannounced(job: Job) -> bool:
-    """Whether it is neither going on nor held back, and the table can't name its next start."""
-    if not job.boards or job.paused_s != 0 or job.lock_paused_s != 0:
-        return False
-    if not job.is_schedule:
-        return not job.holder
-    has_time = job.next_in_s is not None or bool(job.next_utc)
-    is_named = has_time and job.problem in ("", "overdue")
-    return job.shown_result != schedules.RUNNING and not is_named
+def _warning(job: Job, start: Start) -> str:
+    """Empty while the job is going on, or can't start."""
+    is_going_on = job.shown_result == schedules.RUNNING if job.is_schedule else job.holder
+    if is_going_on or start.earliest_s or not job.boards:
+        return ""
+    return "once its setting is valid, " * (job.problem == "setting") + MAY_START
 
 
-def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
+def _pause_note(start: Start) -> str:
+    if start.pause_s == math.inf:
+        return advice.pause_words(None)
+    if not start.pause_s:
+        return "its pause may end at any moment"
+    return f"it is paused for at least another {duration(1000 * int(start.pause_s))}"
+
+
+def _notes(job: Job, start: Start, is_any_busy: bool) -> Iterator[str]:
     why = f" ({reason(job.reason)})" if job.reason else ""
     if not (job.boards or is_any_busy):
         key = schedules.PREFIX.decode() + job.name
@@ -311,6 +331,6 @@ def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
     elif job.reason and not job.problem:
         yield reason(job.reason)
     if job.paused_s != 0:
-        yield advice.pause_words(job.paused_s)
+        yield _pause_note(start)
     if job.overrun_counts_s:
         yield advice.overrun_words(job.name, job.overrun_counts_s)

@@ -4,6 +4,7 @@
 import { boardLine } from "./boards.js";
 import { at, setChildren, setText } from "./dom.js";
 import { JobCard } from "./jobs.js";
+import { hasPause } from "./next_start.js";
 import { isOutage, labelOf, refusalText } from "./phrases.js";
 import { readingLine, updatedReadings } from "./readings.js";
 import { noteReports, reportedBoards } from "./reports.js";
@@ -165,12 +166,16 @@ export class App {
     for (const [job, report] of picture.boards.flatMap((board) => board.isFresh ? [...board.jobs] : [])) {
       this.jobs.set(job, { state: null, at: 0, ...this.jobs.get(job), isSchedule: report.length > 3 });
     }
-    setChildren(at("jobs"), [...this.jobs].sort().map(([name, job]) => {
+    const shown = [...this.jobs].sort().map(([name, job]) => {
       const card = this.cards.get(name) ?? new JobCard(name, this);
       this.cards.set(name, card);
-      card.draw(job, picture);
-      return card.root;
-    }));
+      card.countdowns.update(job, picture);
+      return { card, job };
+    });
+    // The boards don't say which lock a schedule shares, so it may be any that is paused.
+    const ends = shown.filter(({ job }) => !job.isSchedule && hasPause(job.state)).map(({ card }) => card.countdowns.pauseEndMs);
+    for (const { card, job } of shown) card.draw(job, picture, ends.length && Math.min(...ends));
+    setChildren(at("jobs"), shown.map(({ card }) => card.root));
   }
 
   /** @param {import("./reports.js").Board[]} boards @param {boolean} hasReply */

@@ -2,10 +2,11 @@
 
 import { button, element, setText } from "./dom.js";
 import { RunHistory } from "./history.js";
+import { Countdowns, earliestStart, hasPause, isStopped, isUnread, startText, warningText } from "./next_start.js";
 import { Outcome } from "./outcome.js";
 import { labelOf, reasonText } from "./phrases.js";
 import { RunWatch } from "./runs.js";
-import { ASKING, capitalized, duration, moment, steadied } from "./words.js";
+import { ASKING, capitalized, duration, moment } from "./words.js";
 
 /**
  * @typedef {import("./reports.js").Board} Board
@@ -22,15 +23,10 @@ const PROBLEMS = {
   waiting: "A run waits for its output or a reading.",
   paused: "Its runs are skipped, because what it shares with other jobs is paused or stopped.",
 };
-const DUE_ERROR_S = 3; // of a board's countdown, which has whole seconds and takes time to arrive
-const PAUSE_ERROR_S = 65; // The boards count a pause down once a minute.
-const MAY_START = "The job may start by itself at any moment. Cut its power before you work on it.";
 
 export class JobCard {
   /** @param {string} name @param {import("./app.js").Actions} actions */
   constructor(name, actions) {
-    const change = (/** @type {string} */ action, /** @type {import("./outcome.js").Done} */ done, value = "") =>
-      this.outcome.send([action, name, value], done);
     this.name = name;
     this.outcome = new Outcome(actions);
     this.watch = new RunWatch(name);
@@ -39,7 +35,7 @@ export class JobCard {
     this.state = null;
     /** @type {Board[]} */
     this.boards = [];
-    this.dueMs = this.pauseEndMs = NaN;
+    this.countdowns = new Countdowns(name);
     this.badge = element("span", "pill");
     this.next = element("p", "next");
     this.skip = element("p", "skip");
@@ -51,24 +47,44 @@ export class JobCard {
       // The boards drop a request that an outage has made too old.
       this.outcome.send(["run", name, ""], until("A run is requested."), until("The requested run hasn't started."));
     }, "main");
-    this.stop = button("Stop", () => change("stop", (reply, isRead) => this.stopText(reply[1], isRead)), "main");
-    this.unpause = button("End the pause", () => isStopped(this.state)
-      ? change("unpause", (_, isRead) => isRead && isStopped(this.state) ? "" : "The stop is over.")
-      : change("unpause", (_, isRead) => isRead && this.state?.paused_s !== 0 ? "" : "The pause is over."));
+    this.stop = button("Stop", () => this.sendStop(), "main");
+    this.unpause = button("End the pause", () => this.sendUnpause());
     const length = element("select", "", ...PAUSES.map(([text, value]) => new Option(text, value)));
     length.setAttribute("aria-label", `How long to pause ${labelOf(name)}`);
-    const pause = button("Pause", () => change("pause", (_, isRead) => this.pauseText(isRead), length.value.replace("end", "")));
+    const pause = button("Pause", () => this.sendPause(length.value.replace("end", "")));
     this.pause = element("div", "row", pause, length);
     const buttons = element("div", "row buttons", this.run, this.stop, this.unpause, this.pause);
     this.root = element("article", "card job", element("div", "row", element("h3", "", labelOf(name)), this.badge),
       this.activity, this.next, this.skip, this.problem, buttons, this.outcome.root, this.history.list, this.history.more);
   }
 
+  sendStop() {
+    const { runs, result } = this.state ?? {};
+    const isStored = () => this.state?.result === "stopped" && (this.state.runs !== runs || result !== "stopped");
+    this.outcome.insist(["stop", this.name, ""], (reply, isRead) => this.stopText(reply[1], isRead), isStored);
+  }
+
+  /** @param {string} seconds empty for a pause without an end */
+  sendPause(seconds) {
+    const lengthS = +seconds || Infinity, sentAt = Date.now();
+    const isStored = () => {
+      const leftS = hasPause(this.state) ? this.state.paused_s ?? Infinity : NaN;
+      return leftS <= lengthS && leftS >= lengthS - (Date.now() - sentAt) / 1000;
+    };
+    const reply = this.outcome.insist(["pause", this.name, seconds], (_, isRead) => this.pauseText(isRead), isStored);
+    if (hasPause(this.state) && !isStopped(this.state)) this.countdowns.noteOrder(lengthS, reply);
+  }
+
+  sendUnpause() {
+    const [lasts, text] = isStopped(this.state) ? [isStopped, "The stop is over."] : [hasPause, "The pause is over."];
+    this.countdowns.noteOrder(0, this.outcome.send(["unpause", this.name, ""], (_, isRead) => isRead && lasts(this.state) ? "" : text));
+  }
+
   /**
    * Stop and Pause stay in an outage, because a run may have started since the last reply.
-   * @param {import("./app.js").Job} job @param {Picture} picture
+   * @param {import("./app.js").Job} job @param {Picture} picture @param {number} lockEndMs see `earliestStart`
    */
-  draw(job, picture) {
+  draw(job, picture, lockEndMs) {
     const { isSchedule } = job, holder = this.watch.update(job, picture), { phase } = this.watch;
     const state = picture.isCurrent ? job.state : null;
     this.state = job.state;
@@ -77,7 +93,7 @@ export class JobCard {
     // In an outage, each board's reason only repeats the banner.
     const reason = picture.isCurrent && reporting.map((board) => board.jobs.get(this.name)?.[2]).find(Boolean);
     const isRunning = phase === "running" || phase === "stopping";
-    const isPaused = !!job.state && job.state.paused_s !== 0;
+    const isPaused = hasPause(job.state);
     setText(this.badge, this.badgeText(state, isSchedule, holder));
     this.badge.className = `pill ${isRunning ? "on" : phase}`;
     setText(this.unpause, isStopped(job.state) ? "End the stop" : "End the pause");
@@ -90,27 +106,31 @@ export class JobCard {
     this.stop.classList.toggle("main", !!phase);
     this.unpause.hidden = !isPaused;
     this.pause.hidden = isStopped(state);
-    const dueMs = (holder?.at ?? NaN) + 1000 * (holder?.jobs.get(this.name)?.[3] ?? NaN);
-    this.dueMs = steadied(this.dueMs, dueMs, DUE_ERROR_S);
-    this.pauseEndMs = steadied(this.pauseEndMs, job.at + 1000 * (state?.paused_s || NaN), DUE_ERROR_S, PAUSE_ERROR_S);
     setText(this.skip, skipText(state));
-    const named = state && (isSchedule || isPaused) ? nextRun(state, this.pauseEndMs, this.dueMs)
-      : isPaused && `When last known, it was ${isStopped(job.state) ? "stopped" : "paused"}.`;
-    // Whatever keeps the page from naming the next start, it warns of it.
-    const warning = isRunning || this.isLock() ? "" : MAY_START;
-    const why = warning && !picture.isCurrent ? "" : this.unnamedText(isSchedule, holder);
-    setText(this.next, named || `${why} ${warning}`.trim());
+    // A run whose board still holds the lock has come to its end, and won't go on.
+    const mayGoOn = !!phase && !isRunning && !(phase === "checking" && holder?.id === this.watch.board);
+    const start = earliestStart(job.state, picture.isCurrent, this.countdowns, isSchedule && !mayGoOn, lockEndMs);
+    const warning = isRunning || this.isLock() ? "" : warningText(start, state);
+    const text = startText(start, job.state, picture.isCurrent) || this.unnamedText(isSchedule, holder, state);
+    setText(this.next, `${text} ${warning}`.trim());
     if (state && isSchedule) this.history.follow(job, holder?.id ?? 0);
     if (isSchedule) this.history.draw(job.state, this.watch);
     this.outcome.draw(picture, this.badge.textContent);
   }
 
-  /** In place of the next start. @param {boolean} isSchedule @param {Board|undefined} holder */
-  unnamedText(isSchedule, holder) {
-    if (isSchedule) return "The next run's time isn't known.";
-    if (holder || this.isFree()) return "";
-    if (this.boards.some((board) => board.role === ASKING)) return "Still asking the boards…";
-    return `No board that this page can read ${this.isLock() ? "holds" : "is running"} it.`;
+  /**
+   * In place of the next start.
+   * @param {boolean} isSchedule @param {Board|undefined} holder @param {any} state null unless it is current
+   */
+  unnamedText(isSchedule, holder, state) {
+    if (isSchedule && !state || !isSchedule && (holder || this.isFree())) return "";
+    if (!holder && this.boards.some((board) => board.role === ASKING)) return "Still asking the boards…";
+    if (isSchedule) {
+      const isHidden = !holder && !state.problem && this.boards.some(isUnread);
+      return `The next run's time isn't known${isHidden ? " here: this page can't read the board that counts it down" : ""}.`;
+    }
+    if (this.boards.every((board) => board.isFresh)) return "No board is running it.";
+    return `It may be ${this.isLock() ? "held" : "running"} now, on a board that this page can't read.`;
   }
 
   /** Whether it is only a lock, which nobody holds between two uses. */
@@ -142,7 +162,10 @@ export class JobCard {
     const { phase, board } = this.watch, [isOn, leftS] = holder?.active.get(this.name) ?? [];
     if (phase === "unseen") return `Last known: a run has started on board ${board}. This page can't see whether it goes on.`;
     if (phase === "interrupted") return this.interruptionText();
-    if (phase === "stopping") return `Board ${board} hasn't followed the stop yet. If it is cut off, it stops by itself.`;
+    if (phase === "stopping") {
+      const output = isOn === false ? "Its output is off. " : "";
+      return `${output}The run hasn't ended on board ${board} yet, and may be cleaning up. A board that is cut off stops by itself.`;
+    }
     if (holder && !phase && !isSchedule) return `Board ${holder.id} holds it for a run that hasn't started yet.`;
     if (!holder || phase !== "running") return "";
     if (!isSchedule) return typeof isOn === "boolean" ? `Its output is ${isOn ? "on" : "off"}.` : "";
@@ -180,26 +203,8 @@ export class JobCard {
   }
 }
 
-/** Whether overruns have stopped the job. @param {any} state */
-const isStopped = (state) => typeof state?.overrun_pin === "number";
-
 /** Why a daily schedule leaves out a time that is still to come. @param {any} state null unless it is current */
 function skipText(state) {
   const ms = 1000 * state?.skips_utc;
   return ms > Date.now() && !state.problem ? `The run of ${moment(ms)} is skipped, since it would follow the last run too soon.` : "";
-}
-
-/**
- * Empty if a run may start at a time that isn't known, as when it waits for something.
- * @param {any} state @param {number} pauseEndMs @param {number} dueMs by the holder, or NaN
- */
-function nextRun(state, pauseEndMs, dueMs) {
-  if (isStopped(state)) return "Stopped until you end that. First check what should switch it off.";
-  if (state.paused_s === null) return "Paused until you end that.";
-  if (state.paused_s) return `Paused until ${moment(pauseEndMs)}.`;
-  if (state.problem === "paused") return "No run starts until that has ended.";
-  const ms = 1000 * state.next_utc || dueMs;
-  if (Number.isNaN(ms) || state.problem && state.problem !== "overdue") return "";
-  const left = (ms - Date.now()) / 1000;
-  return left < 1 ? "The next run is due." : `Next run ${moment(ms)}, in ${duration(left)}.`;
 }

@@ -28,6 +28,8 @@ export class Outcome {
     /** @type {string|null} what the subject was at the command; null once there has been an outage */
     this.cause = this.subject = "";
     this.count = this.at = 0;
+    /** @type {{ action: string, isStored: () => boolean }|null} the command, if it was sent by `insist` */
+    this.vital = null;
   }
 
   /** Returns the reply's row. @param {[string, string, string]} request @param {Done} done @param {Overdue} overdue */
@@ -38,8 +40,20 @@ export class Outcome {
     return reply;
   }
 
+  /**
+   * As `send`, for a command that someone's safety may depend on. Its failure is shown until the
+   * state has its effect, or until the next command.
+   * @param {[string, string, string]} request @param {Done} done @param {() => boolean} isStored
+   */
+  insist(request, done, isStored) {
+    const reply = this.send(request, done);
+    this.vital = { action: request[0], isStored };
+    return reply;
+  }
+
   clear(text = "") {
     this.count++;
+    this.vital = null;
     this.reply = [];
     this.show("weak", text);
   }
@@ -58,8 +72,13 @@ export class Outcome {
     }
     if (!type) return;
     if (!isCurrent) this.cause = null;
-    else if (!isKept && ms > (subject === this.cause ? MAX_MS : MIN_MS)) return this.clear();
-    this.show(type, type === "refused" ? `Refused: ${refusalText(`${reason}`)}.` : UNKNOWN);
+    const isOld = isCurrent && !isKept && ms > (subject === this.cause ? MAX_MS : MIN_MS);
+    if (this.vital ? isCurrent && readAt > this.at && this.vital.isStored() : isOld) return this.clear();
+    const refusal = `Refused: ${refusalText(`${reason}`)}.`;
+    if (!this.vital) return this.show(type, type === "refused" ? refusal : UNKNOWN);
+    const lost = `Your ${this.vital.action} wasn't stored`, advice = "Press the button again.";
+    if (type !== "refused") this.show(type, `No reply. ${lost}, as far as this page can see. ${advice}`);
+    else this.show(type, isOld ? `${lost}. ${advice}` : `${refusal} ${lost}.`);
   }
 
   /** @param {string} type @param {string} text */

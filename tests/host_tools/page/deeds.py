@@ -8,8 +8,11 @@ from tests.host_tools.page.promises import Promises
 from tests.host_tools.page.sites import BOARDS
 
 
-def play(oracle, seed, count, max_gap_s):
-    """Do so many deeds, mend all, and wait for a run that the page has announced."""
+def play(oracle, seed, count, max_gap_s, pauses_s=()):
+    """Do so many deeds, mend all, and wait for a run that the page has announced.
+
+    pauses_s: the lengths of further pauses, which end by themselves.
+    """
     site, rng = oracle.site, random.Random(seed)
 
     def enter(name, value):
@@ -25,17 +28,29 @@ def play(oracle, seed, count, max_gap_s):
     def click(text):
         return lambda: site.click(text)
 
+    def unplug():
+        site.plug(victim(), False)
+
+    def sever():
+        site.sever(victim())
+
+    def sit_out_a_pause():
+        site.pause(seconds := rng.choice(pauses_s))
+        promises.void()
+        oracle.watch(seconds - rng.uniform(0, max_gap_s))
+
     deeds = [
-        *[lambda: site.plug(victim(), False), site.restore, click("Run now")] * 3,
+        *[unplug, site.restore, click("Run now")] * 3,
         *map(click, ("Stop", "Pause", "End the pause", "End the pause")),
-        *[lambda: site.sever(victim())] * 2 * hasattr(site, "sever"),
+        *[sever] * 2 * hasattr(site, "sever"),
         save,
         save,
+        *[sit_out_a_pause] * len(pauses_s),
     ]
     promises = oracle.promises = Promises(site)
     for deed in click("Run now"), *rng.choices(deeds, k=count), site.restore:
         deed()
-        promises.void()
+        promises.void(deed not in (unplug, sever, site.restore, sit_out_a_pause))
         oracle.watch(rng.uniform(1, max_gap_s))
     oracle.until(lambda shown: not shown["banner"] and "doesn't" not in shown["verdict"])
     enter("run_s", 5)

@@ -1,5 +1,6 @@
 """Compares the page's times and announcements with what then happens at the pins."""
 
+import math
 import re
 from collections import Counter, defaultdict
 
@@ -10,6 +11,7 @@ DAY_S = 86400
 UNITS_S = {"day": DAY_S, "h": 3600, "min": 60, "s": 1}
 ENDED = re.compile(r": (done|stopped|cut short|skipped|failed)")
 GOES_ON = re.compile("takes over|goes on by itself|may go on")
+WARNING = "may start by itself"
 
 
 def seconds_in(text):
@@ -21,6 +23,17 @@ def minute_in(text):
     """The seconds since midnight of a time such as "6:05 PM"; None if there is none."""
     if match := re.search(r"(\d+):(\d\d)\s([AP])M", text):
         return 3600 * (int(match[1]) % 12 + 12 * (match[3] == "P")) + 60 * int(match[2])
+
+
+def quiet_until(text, now):
+    """The time before which that text rules out a start. One that says nothing rules out all."""
+    if WARNING in text:
+        return now
+    if ", in " in text:
+        return now + seconds_in(text.partition(", in ")[2])
+    if (minute := minute_in(text)) is None:
+        return math.inf
+    return now + (minute - now + DAY_S / 2) % DAY_S - DAY_S / 2
 
 
 class Promises:
@@ -38,8 +51,11 @@ class Promises:
         self._was_on, self._before = bool(site.pumping()), None
         self.void()
 
-    def void(self):
+    def void(self, is_command=True):
+        """Only a command may make a start earlier than announced: no fault does."""
         self._deed_at = self.site.utc()
+        if is_command:
+            self._command_at, self._quiet = self._deed_at, (0, "")
         self._due = self._goes_on_at = None
         self._minutes.pop("next", None)
 
@@ -54,18 +70,23 @@ class Promises:
         self._was_on, self._before = is_on, shown
         for number, line in shown["runs"]:
             self._check_line(now, number, line)
+        if is_on or re.match("running|stopping", shown["badge"]):
+            self._quiet = 0, ""
+        elif now - self._command_at > SETTLED_S:
+            self._quiet = max(self._quiet, (quiet_until(shown["next"], now), shown["next"]))
         if now - self._deed_at > SETTLED_S:
             self._check_outlook(now, shown, is_on)
 
     def _check_switch_on(self, now, record):
         before = self._before
-        if self._due:
-            assert now >= self._due - SLACK_S, ("earlier than announced", before)
-            self.kept["next run"] += 1
+        until, text = self._quiet
+        assert now >= until - self.site.LAG_S, ("earlier than announced", until - now, text)
+        self.kept["quiet"] += bool(until)
+        self.kept["next run"] += bool(self._due)
         self._due = self._goes_on_at = None
         self._minutes.pop("next", None)
         if before["banner"] and "running" not in before["badge"]:
-            assert re.search("by itself|When last known", before["next"]), ("unannounced", before)
+            assert WARNING in before["next"], ("unannounced", before)
         if not record or record.result != "running":
             return  # A real site's record may lag.
         assert record.number not in self._ended, ("it was called ended", before)

@@ -15,7 +15,7 @@ from tests.product.harness.scenes import running
 
 STEP_S = 0.5
 PRELUDE = Path(__file__).with_name("virtual_time.js").read_text("utf-8")
-CONFIG = {"boards": [[id, f"board-{id}", 80] for id in BOARDS], "current_s": 7, "zone": "UTC"}
+CONFIG = {"current_s": 7, "zone": "UTC"}
 # Before a test's app, which has `node` and `relay`
 SERVER = """
 from apps.page_api import Api
@@ -34,6 +34,9 @@ async def pump(run):
 
 
 class Simulated(Site):
+    LAG_S = STEP_S
+    ahead_s = 0  # of the browser's clock
+
     def __init__(self, browser, pump, file):
         super().__init__(browser, file)
         self.pump, self.simulation = pump, pump.simulation
@@ -41,7 +44,7 @@ class Simulated(Site):
 
     def open(self, board=1):
         send = self.browser.driver.execute_cdp_cmd
-        source = f"const START_MS = {1000 * self.utc()}, FIRST_BOARD = {board};{PRELUDE}"
+        source = f"const START_MS = {self._browser_ms()}, FIRST_BOARD = {board};{PRELUDE}"
         added = send("Page.addScriptToEvaluateOnNewDocument", {"source": f"{{{source}}}"})
         self.browser.driver.get(self.file.as_uri())
         send("Page.removeScriptToEvaluateOnNewDocument", added)
@@ -64,9 +67,12 @@ class Simulated(Site):
             node.page_api.pass_time(round(1000 * seconds))
         script = "return advance(...arguments)"
         self._requests = self.browser.driver.execute_script(
-            script, 1000 * self.utc(), self._replies
+            script, self._browser_ms(), self._replies
         )
         self._replies.clear()
+
+    def _browser_ms(self):
+        return 1000 * (self.utc() + self.ahead_s)
 
     @staticmethod
     def _server(node, number, request, replies):
@@ -120,11 +126,12 @@ class Simulated(Site):
 
 
 @contextmanager
-def simulated(browser, folder, app=STARTER, **options):
-    """options: for `running`. The page isn't open yet."""
+def simulated(browser, folder, app=STARTER, serving=BOARDS, **options):
+    """serving: the boards with a page. options: for `running`. The page isn't open yet."""
     file, api = folder / "page.html", (FIRMWARE / "raft_page" / "api.py").read_text("utf-8")
     file.write_text(page.for_boards(), "utf-8")
     (folder / "apps").mkdir()
     (folder / "apps" / "page_api.py").write_text(api, "utf-8")
-    with running(folder, SERVER % CONFIG + app, **options) as pump:
+    config = CONFIG | {"boards": [[id, f"board-{id}", 80 * (id in serving)] for id in BOARDS]}
+    with running(folder, SERVER % config + app, **options) as pump:
         yield Simulated(browser, pump, file)

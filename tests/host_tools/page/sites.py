@@ -23,10 +23,13 @@ CLICK = """
 const button = [...document.querySelectorAll("button")].find((b) => b.textContent == arguments[0]);
 button?.closest("[hidden]") || button?.click();
 """
+LENGTH = 'document.querySelector(".job select").selectedOptions[0].value = arguments[0]'
 
 
 class Site:
     """off, cut: the boards without power, and without links."""
+
+    LAG_S = 5.0  # by which the page's texts may be older than the moment at which a test reads them
 
     def __init__(self, browser, file):
         self.browser, self.owner, self.file = browser, Owner(browser), file
@@ -46,6 +49,11 @@ class Site:
     def click(self, text):
         """Unless that button is hidden or disabled."""
         self.browser.driver.execute_script(CLICK, text)
+
+    def pause(self, seconds):
+        """By the page's button, though it offers no such length."""
+        self.browser.driver.execute_script(LENGTH, seconds)
+        self.click("Pause")
 
     @contextmanager
     def reading_store(self, keys):

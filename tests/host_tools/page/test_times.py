@@ -1,5 +1,6 @@
 """What the page says has happened, and will, on simulated boards. Judged by their pins."""
 
+import re
 from contextlib import contextmanager
 
 import pytest
@@ -9,7 +10,7 @@ from host_tools.cli.commands import jobs as jobs_command
 from host_tools.client import NotCommitted
 from tests.host_tools.page.deeds import play
 from tests.host_tools.page.oracle import Oracle
-from tests.host_tools.page.promises import Promises, minute_in, seconds_in
+from tests.host_tools.page.promises import WARNING, Promises, minute_in, seconds_in
 from tests.host_tools.page.simulated import STARTER, simulated
 from tests.host_tools.page.sites import BOARDS
 from tests.host_tools.web.browser import opened
@@ -161,6 +162,113 @@ def test_a_requested_run_that_waits_for_a_rest_is_announced(watching):
         assert site.simulation.run(45, site.pumping)
 
 
+def pause(site, seconds):
+    with site.pump.computer.client() as client:
+        client.pause_job("pump", seconds)
+
+
+def until_it_starts(oracle, seconds):
+    """Without a deed, so that all that the page says from now on has to come true."""
+    promises = oracle.promises = Promises(oracle.site)
+    oracle.until(lambda _: promises.kept["quiet"], seconds)
+
+
+@pytest.mark.parametrize("app", [FOR_EVER, WATERING % ("every_s=20", 5)], ids=["job", "schedule"])
+def test_a_pause_is_never_said_to_last_longer_than_it_does(watching, capsys, app):
+    with watching(app, 10) as (site, oracle):
+        pause(site, 240)
+        site.simulation.run(110)
+        assert "paused for at least another 1m5" in listed(site, capsys)
+        site.open()
+        oracle.until(lambda shown: shown["next"].endswith(" at least."))
+        oracle.promises = Promises(site)
+        oracle.watch(15)
+        site.simulation.run(50)
+        oracle.watch(15)
+
+        assert WARNING in oracle.shown["next"] and oracle.shown["badge"] == "paused"
+        output = listed(site, capsys)
+        assert WARNING in output and "another" not in output
+        oracle.until(lambda _: oracle.promises.kept["quiet"], 90)
+
+
+def test_the_end_of_a_pause_brings_no_warning_if_no_run_is_near(watching, capsys):
+    with watching(WATERING % ("every_s=3000", 5), 20) as (site, oracle):
+        pause(site, 40)
+
+        shown = oracle.until(lambda shown: "No run starts before" in shown["next"])
+
+        assert WARNING not in shown["next"] + listed(site, capsys)
+
+
+def test_a_pause_runs_out_while_the_page_reaches_no_board(watching):
+    with watching(WATERING % ("every_s=20", 5), 10, serving=[1]) as (site, oracle):
+        pause(site, 100)
+        oracle.until(lambda shown: shown["next"].startswith("Paused until"))
+        site.plug(1, False)
+
+        oracle.until(lambda shown: re.match("When last known.* at least.$", shown["next"]))
+        until_it_starts(oracle, 130)
+
+
+@pytest.mark.parametrize(
+    ("app", "words", "warns"),
+    [
+        (FOR_EVER, "It may be running now", True),
+        (WATERING % ("every_s=86400", 5), "can't read the board that counts it down", True),
+        (WATERING % ('at="06:00"', 5), "by the boards' clock.", False),
+    ],
+    ids=["job", "interval", "daily"],
+)
+def test_the_page_says_what_it_lacks_of_a_holder_without_a_page(watching, app, words, warns):
+    with watching(app, 20, serving=[1], date=SIX - 4000) as (site, oracle):
+        site.plug(1, False)
+        site.simulation.run(30)
+        site.restore()
+        site.simulation.run(10)
+        site.open()
+
+        shown = oracle.until(lambda shown: words in shown["next"])
+
+        assert (WARNING in shown["next"]) == warns
+
+
+@pytest.mark.parametrize("ahead_s", [-180, 180])
+def test_a_countdown_follows_the_clock_of_the_boards(watching, ahead_s):
+    with watching(WATERING % ('at="06:00"', 5), 30, date=SIX - 70) as (site, oracle):
+        site.ahead_s = ahead_s
+        site.open()
+        shown = oracle.until(lambda shown: "by the boards' clock, in" in shown["next"])
+
+        assert 0 <= SIX - site.utc() - seconds_in(shown["next"].partition(", in")[2]) < 5
+
+
+@pytest.mark.parametrize("button", ["Stop", "Pause"])
+def test_a_stop_or_pause_that_an_outage_has_lost_stays_on_the_card(watching, button):
+    with watching(WATERING % ("every_s=3000, resume=True", 200), 20) as (site, oracle):
+        unplug_all_but(site, 1)
+        oracle.watch(16)
+        site.click(button)
+        lost = f"Your {button.lower()} wasn't stored"
+        oracle.until(lambda shown: lost in shown["outcome"])
+        oracle.watch(10)
+        site.restore()
+        oracle.until(lambda _: site.pumping())
+        oracle.watch(20)
+        assert lost in oracle.shown["outcome"]
+
+        with site.pump.computer.client() as client:
+            client.stop_job("pump") if button == "Stop" else client.pause_job("pump", 3600)
+        oracle.until(lambda shown: not shown["outcome"], 10)
+
+
+def test_the_warning_of_a_job_with_an_invalid_setting_names_its_condition(watching, capsys):
+    with watching(WATERING % ("every_s=lambda: None", 5), 20) as (site, oracle):
+        oracle.until(lambda shown: shown["next"].count("Once that setting is allowed, the job may"))
+
+        assert f"once its setting is valid, it {WARNING}" in listed(site, capsys)
+
+
 def test_the_time_left_is_that_of_the_step(watching):
     with watching(IN_STEPS, 15, min_off_s=12) as (site, oracle):
         for _ in range(3):
@@ -244,4 +352,4 @@ def test_times_near_a_full_minute_stand_still(watching):
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_times_and_announcements_come_true(watching, seed):
     with watching(STARTER, seed=seed, max_on_s=90) as (_, oracle):
-        play(oracle, seed, 10, 30)
+        play(oracle, seed, 10, 30, pauses_s=(40, 70, 100, 130))
