@@ -33,7 +33,8 @@ def quiet_until(text, now):
         return now + seconds_in(text.partition(", in ")[2])
     if (minute := minute_in(text)) is None:
         return math.inf
-    return now + (minute - now + DAY_S / 2) % DAY_S - DAY_S / 2
+    left_s = (minute - now + DAY_S / 2) % DAY_S - DAY_S / 2
+    return now + max(left_s, 60)  # Without a countdown, the warning is due in the last minute.
 
 
 class Promises:

@@ -1,5 +1,6 @@
 """What the page says has happened, and will, on simulated boards. Judged by their pins."""
 
+import random
 import re
 from contextlib import contextmanager
 
@@ -351,5 +352,13 @@ def test_times_near_a_full_minute_stand_still(watching):
 
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_times_and_announcements_come_true(watching, seed):
-    with watching(STARTER, seed=seed, max_on_s=90) as (_, oracle):
+    with watching(STARTER, seed=seed, max_on_s=90) as (site, oracle):
         play(oracle, seed, 10, 30, pauses_s=(40, 70, 100, 130))
+
+        # A page that is opened late in a pause finds a count that is most of a minute old.
+        pause(site, 120)
+        site.simulation.run(random.Random(seed).uniform(40, 55))
+        site.open()
+        oracle.promises = None
+        oracle.until(lambda shown: shown["badge"] == "paused")
+        until_it_starts(oracle, 150)
