@@ -183,6 +183,7 @@ class JobState(TypedDict):
     overrun_pin: int | None
     resumes: bool
     skips_utc: int | None
+    wait_s: int
 
 class JobControl:
     """Reads and controls a schedule, or pauses an exclusive job, from any board."""

@@ -159,7 +159,7 @@ def test_a_run_is_put_on_a_board_stopped_paused_and_listed(garden):
 
     assert "paused" in run(garden, "jobs", "--run", "pump", status=2).stderr
     assert "paused for at least another 1d1" in run(garden, "jobs").stdout
-    until(lambda: "paused for another 1d1" in run(garden, "status").stdout)
+    until(lambda: "paused for up to another 1d1" in run(garden, "status").stdout)
     until(lambda: "stopped on request" in run(garden, "jobs", "pump").stdout)
     assert json.loads(run(garden, "jobs", "pump", "--json").stdout)[0]["board"] == 3
     assert "\0" not in run(garden, "get", "--prefix", "_runs/").stdout

@@ -91,7 +91,7 @@ def pause_words(seconds: int | None) -> str:
     """seconds: as `Job.paused_s`."""
     if seconds is None:
         return "it is paused until you end that with `raftctl jobs --unpause NAME`"
-    return f"it is paused for another {text.duration(1000 * seconds)}"
+    return f"it is paused for up to another {text.duration(1000 * seconds)}"
 
 
 def title(statuses: Statuses, node: int) -> str:

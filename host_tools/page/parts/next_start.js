@@ -15,7 +15,7 @@ import { duration, moment, steadied } from "./words.js";
 
 const DUE_ERROR_S = 3; // of a board's countdown, which has whole seconds and takes time to arrive
 const DUE_AGE_S = 1; // of that countdown, when the board reports it
-const PAUSE_LAG_S = 65; // The boards count a pause down once a minute.
+const PAUSE_LAG_S = 65; // The boards count a pause and an interval down once a minute.
 const PAUSE_JITTER_S = 10; // between the ends that two of those counts give
 const CLOCK_ERROR_S = 600; // assumed between the browser and the boards, if no countdown shows it
 
@@ -37,6 +37,8 @@ export class Countdowns {
     this.pausedS = 0;
     this.readAt = 0;
     this.datedEndMs = this.dueMs = this.steadyDueMs = NaN;
+    /** An interval's stored count, and the earliest due time by that while its holder is unread */
+    this.waitS = this.datedDueMs = this.storedDueMs = 0;
     /** The latest command that may have shortened the pause */
     this.order = { endMs: Infinity, repliedAt: 0 };
   }
@@ -55,7 +57,9 @@ export class Countdowns {
       const endMs = state.paused_s === null ? Infinity : isRecent ? at + 1000 * (state.paused_s - PAUSE_LAG_S) : NaN;
       this.datedEndMs = steadied(this.datedEndMs, endMs, 0, PAUSE_JITTER_S);
     }
-    [this.pausedS, this.readAt] = [state.paused_s, at];
+    if (state.wait_s !== this.waitS) this.datedDueMs = at + 1000 * (state.wait_s - PAUSE_LAG_S);
+    this.storedDueMs = !holder && boards.some(isUnread) && this.datedDueMs || 0;
+    [this.pausedS, this.waitS, this.readAt] = [state.paused_s, state.wait_s, at];
   }
 
   /** The earliest end of the pause; 0 if there is none, or if its count can't be dated. */
@@ -87,7 +91,8 @@ export function earliestStart(state, isCurrent, countdowns, waitsForDue, lockEnd
   const namedMs = isPlanned && (1000 * state.next_utc || countdowns.steadyDueMs) || 0;
   // In a pause the card shows no countdown, so its warning has to come as early as for the pause.
   const marginS = !dueMs ? CLOCK_ERROR_S : hasPause(state) || isLockPaused ? PAUSE_LAG_S : DUE_ERROR_S;
-  const earliestMs = Math.max(pauseEndMs, isLockPaused ? lockEndMs : 0, (dueMs || namedMs) - 1000 * marginS);
+  const plannedMs = dueMs || namedMs ? (dueMs || namedMs) - 1000 * marginS : isPlanned ? countdowns.storedDueMs : 0;
+  const earliestMs = Math.max(pauseEndMs, isLockPaused ? lockEndMs : 0, plannedMs);
   return { earliestMs, pauseEndMs, dueMs, namedMs };
 }
 
@@ -105,7 +110,7 @@ export function startText({ earliestMs, pauseEndMs, dueMs, namedMs }, state, isC
     return `The pause may end at any moment.${earliestMs > now ? ` No run starts before ${moment(earliestMs)}.` : ""}`;
   }
   if (state?.problem === "paused") return "No run starts until that has ended.";
-  if (!namedMs) return "";
+  if (!namedMs) return earliestMs > now ? `No run starts before ${moment(earliestMs)}.` : "";
   const clock = Math.abs(namedMs - dueMs) < 60000 ? "" : " by the boards' clock";
   if (dueMs && dueMs - now < 1000) return "The next run is due.";
   return `Next run ${moment(namedMs)}${clock}${dueMs ? `, in ${duration((dueMs - now) / 1000)}` : ""}.`;

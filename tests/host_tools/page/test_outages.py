@@ -32,7 +32,7 @@ SHARING = """\
 from raft import Node
 
 node = Node.from_config()
-relay = node.output(26, lock="pump", max_on_s=90, min_off_s=40)
+relay = node.output(26, lock="pump", max_on_s=90, min_off_s=600)
 
 @node.schedule("lawn", at="03:00", lock="pump")
 async def lawn(run):

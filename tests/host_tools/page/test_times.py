@@ -216,10 +216,11 @@ def test_a_pause_runs_out_while_the_page_reaches_no_board(watching):
     ("app", "words", "warns"),
     [
         (FOR_EVER, "It may be running now", True),
-        (WATERING % ("every_s=86400", 5), "can't read the board that counts it down", True),
+        (WATERING % ("every_s=86400", 5), "No run starts before tomorrow", False),
+        (WATERING % ("every_s=60", 5), "can't read the board that counts it down", True),
         (WATERING % ('at="06:00"', 5), "by the boards' clock.", False),
     ],
-    ids=["job", "interval", "daily"],
+    ids=["job", "interval", "short interval", "daily"],
 )
 def test_the_page_says_what_it_lacks_of_a_holder_without_a_page(watching, app, words, warns):
     with watching(app, 20, serving=[1], date=SIX - 4000) as (site, oracle):

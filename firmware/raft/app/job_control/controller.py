@@ -27,6 +27,7 @@ class Control:
         overrun_pin: the pin whose overruns have stopped it, or None.
         resumes: whether a takeover can continue its last run.
         skips_utc: a time before `next_utc` that would follow the last run too soon, or None.
+        wait_s: until an interval's next run, as its holder has stored that within the last minute.
         """
         from raft.app.job_control.job_state import current_state
 

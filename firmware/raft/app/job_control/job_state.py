@@ -29,7 +29,7 @@ async def current_state(handle: "Control") -> dict:
         "missed": record.missed, "cut": record.cuts, "problem": record.problem,
         "paused_s": None if paused_s >= FOR_EVER_S else paused_s,
         "overrun_pin": stopping_pin(paused_s), "resumes": 0 < record.booked_s < ALL_DONE_S,
-        "skips_utc": skipped_utc(memory, record.next_due),
+        "skips_utc": skipped_utc(memory, record.next_due), "wait_s": record.wait_s,
     }  # fmt: skip
 
 
