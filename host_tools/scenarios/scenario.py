@@ -323,11 +323,11 @@ class Scenario:
 
     def lose(self, src: "Ids" = (), dst: "Ids" = ()) -> None:
         lost = self.hold(src, dst)
-        for m in lost:
-            self.recording.on_landed(m, False)
         for sender in sorted({m.src for m in lost}):
             receivers = _named(sorted({m.dst for m in lost if m.src == sender}))
             self.recording.note("What node %d has sent to %s is lost." % (sender, receivers))
+        for m in lost:
+            self.recording.on_landed(m, False)
 
     def hold(self, src: "Ids" = (), dst: "Ids" = ()) -> "list[Message]":
         """Take these messages off the wire, until `release` puts them back."""
