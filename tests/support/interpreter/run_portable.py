@@ -21,20 +21,45 @@ def run(module_name: str, test_names: list[str]):  # type: ignore[no-untyped-def
     for name in test_names:
         print(MARK + "begin " + name)
         try:
-            getattr(module, name)()
+            _without_states(getattr(module, name))
         except Exception as error:
             sys.print_exception(error)  # type: ignore[attr-defined]
-            print(RECORDING + json.dumps(_take_recording()))
+            print(RECORDING + json.dumps(_recording_of(getattr(module, name))))
             print(MARK + "FAIL " + name)
         else:
-            _take_recording()
             print(MARK + "ok " + name)
         yield
 
 
-def _take_recording() -> list:
+def _kit():
+    """The module that records scenarios, or None. Linked code has other names."""
     kit = sys.modules.get("host_tools.scenarios.recording")
-    return kit.take_latest() if hasattr(kit, "take_latest") else []  # Linked code has other names.
+    return kit if hasattr(kit, "take_latest") else None
+
+
+def _without_states(test) -> None:
+    """To record each node's state after each step takes a third of a scenario's time."""
+    kit = _kit()
+    if not kit:
+        return test()
+    on_step, kit.Recording.on_step = kit.Recording.on_step, lambda *step: None
+    try:
+        test()
+    finally:
+        kit.Recording.on_step = on_step
+
+
+def _recording_of(test) -> list:
+    """A scenario plays the same each time, so a failed test is repeated for its recording."""
+    kit = _kit()
+    if not kit:
+        return []
+    kit.take_latest()
+    try:
+        test()
+    except Exception:
+        return kit.take_latest()
+    return []
 
 
 if __name__ == "__main__":
