@@ -11,6 +11,10 @@ from tests.firmware.consensus.nodes import GRANTED, Group, Member
 from tests.firmware.consensus.storm import Storm
 
 PORTABLE = True
+SLOW_TESTS = (
+    "test_leader_completeness_in_a_storm",
+    "test_state_machine_safety_all_apply_the_same_entry_at_an_index",
+)
 
 STEPS = 3000
 HEALED_MS = 3000

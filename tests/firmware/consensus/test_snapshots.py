@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 
 PORTABLE = True
+SLOW_TESTS = ("test_state_machine_safety_in_a_storm_with_snapshots",)
 
 LAST = 11  # what the snapshots of `far_behind` stand for
 
