@@ -15,7 +15,10 @@ MODULES = (
     "readings", "settings", "boards", "verdict", "app",
 )  # fmt: skip
 IMPORT = re.compile(r"^import .*;$|^export ", re.M)
-COMMENT = re.compile(r"^ *//.*|/\*\*(?s:.*?)\*/", re.M)  # a whole line, or JSDoc
+# A whole line, the rest of one after code, or JSDoc
+COMMENT = re.compile(r"^ *//.*|(?<=[;,{(]) +// .*|/\*\*(?s:.*?)\*/", re.M)
+SCRIPT_BLANK = re.compile(r"(?<=[;,{(])\n|\n(?=[})])")  # No string spans lines.
+STYLE_BLANK = re.compile(r"(?<=[:;,{}])\s|;?\s(?=[{}])")  # No string has punctuation.
 
 
 def for_view() -> str:
@@ -47,8 +50,8 @@ def http_reply() -> bytes:
 def _assembled(sources: list[str], may_connect: str) -> str:
     """sources: the modules that fetch the data and start the page."""
     modules = [TEXTS[f"{name}.js"] for name in (*MODULES, *sources)]
-    script = _stripped(IMPORT.sub("", "".join(modules)))
-    style = _stripped(TEXTS["page.css"])
+    script = SCRIPT_BLANK.sub("", _stripped(IMPORT.sub("", "".join(modules))))
+    style = STYLE_BLANK.sub("", _stripped(TEXTS["page.css"]))
     policy = (
         f"default-src 'none'; script-src {_digest(script)}; style-src {_digest(style)}; "
         f"img-src data:; connect-src {may_connect}; form-action 'none'; base-uri 'none'"
