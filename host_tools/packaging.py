@@ -11,7 +11,7 @@ from pathlib import Path
 from setuptools.command.build_py import build_py
 
 FOLDERS = ("firmware", "boards")
-SUFFIXES = (".py", ".pyi", ".typed", ".toml", ".csv", ".md")
+SUFFIXES = (".py", ".pyi", ".typed", ".toml", ".csv")
 SHIPPED = Path("host_tools", "shipped")
 LIBRARY = Path("firmware", "raft")
 
@@ -19,9 +19,8 @@ LIBRARY = Path("firmware", "raft")
 def files() -> list[Path]:
     """What goes into the package beside its modules, by its place in the repository."""
     found = [file for folder in FOLDERS for file in Path(folder).rglob("*")]
-    # For `raftctl manual`
-    found += [Path("README.md"), *Path("host_tools").rglob("*.md"), *Path("tests").rglob("*.md")]
-    return sorted(file for file in found if file.suffix in SUFFIXES)
+    manual = [Path("README.md"), *Path("host_tools", "manual").glob("*.md")]
+    return sorted([file for file in found if file.suffix in SUFFIXES] + manual)
 
 
 class BuildWhole(build_py):  # type: ignore[misc]

@@ -1,7 +1,7 @@
 """From a board's reset until its node's code is loaded: safe mode or not, radio, configuration.
 
 The radio comes first: Python's heap grows as code is loaded, and never gives back what the radio
-needs (manual/architecture.md). This module is unloaded before the app starts.
+needs (design/architecture.md). This module is unloaded before the app starts.
 """
 
 import gc

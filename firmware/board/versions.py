@@ -9,7 +9,7 @@ A new one is on trial in its first life (board/ota/trial.py). If that ends befor
 the next start takes the one before again. Once another board has passed that trial, raftctl marks
 the version as KEPT, and then only a failure undoes it (board/boot.py).
 
-A folder in `versions/` has all files of the root (manual/storage.md) except `main.py`,
+A folder in `versions/` has all files of the root (design/storage.md) except `main.py`,
 `raft-files.txt` and `raft-failure.txt`. It adds `raft-list.txt`, with each file's hash and path,
 and `raft-excused.txt`, with the failures that its trial ignores. A version without `raft/` and
 `board/` uses those at the root.

@@ -31,7 +31,7 @@ The node reads that file from its working directory.
 - follows: the prefixes that a client board caches from its start. Default: none.
 - entry: the module that runs the app. Default: `apps.NAME`.
 - shared: what the board shares with the app: `wifi`, `rtc`, `files`, `timer`. Default: none.
-- source: identifies the app and its code, for the verdict (manual/protocol.md). Default: none.
+- source: identifies the app and its code, for the verdict (design/protocol.md). Default: none.
 - floats: `inf` and `nan` settings, which JSON lacks: pairs of a path in `app` and that string.
   Default: none.
 - deployed: the deployment's mark, reported by the `board` event. Default: empty.

@@ -1,4 +1,4 @@
-"""Decides who may use the free part of a small heap (manual/architecture.md).
+"""Decides who may use the free part of a small heap (design/architecture.md).
 
 An ESP32 raises no MemoryError when its heap is full. It takes its radio's memory instead, and is
 then deaf. So the gate keeps MARGIN_BYTES free, by two rules:

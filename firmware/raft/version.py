@@ -2,6 +2,6 @@
 
 VERSION = "0.9.0"
 
-# Of what entries and snapshots may hold (manual/storage.md). Members announce theirs, and a
+# Of what entries and snapshots may hold (design/storage.md). Members announce theirs, and a
 # replicated feature is used only once the lowest has reached it (`KeyValue.version`).
 STATE_VERSION = 4

@@ -1,6 +1,6 @@
 """What the page can read and change. A reply is a series of rows, each a JSON list on one line.
 
-An action comes with a name and a value (manual/protocol.md), and gets these rows:
+An action comes with a name and a value (design/protocol.md), and gets these rows:
 
 - board: ["board", id, role, leader, [[pin, lock, is on]], jobs, hosts]; the last two are as in a
   status.

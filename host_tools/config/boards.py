@@ -18,7 +18,7 @@ SMALL_HEAP_KB = 512  # below it a board has no PSRAM (firmware/raft/interpreter.
 PSRAM_BYTES = SMALL_HEAP_KB * 1024
 USUAL_HEAP_BYTES = interpreter.GROWN_BYTES  # of an ESP32 without PSRAM, if its radio is to work
 # The heap of other chips without PSRAM. It starts with 64 KB where an ESP32's has 56
-# (MICROPY_GC_INITIAL_HEAP_SIZE in ports/esp32/mpconfigport.h), and doubles once (manual/esp32.md).
+# (MICROPY_GC_INITIAL_HEAP_SIZE in ports/esp32/mpconfigport.h), and doubles once (design/esp32.md).
 CHIP_HEAP_BYTES = {"esp32s3": 128_000, "esp32c3": 128_000, "esp32c6": 128_000}
 HEAP_KEY = "heap_"  # in a board's configuration, followed by the bytes of a larger heap
 ROOM_KEY = "room_"  # likewise, followed by the KB that cluster.toml gives keys and values

@@ -72,7 +72,7 @@ broadcast = {}"""
 DESK = """
 # Nodes on this machine only: the size of a new node's flash log, and of its keys and values.
 # `habits` of a real board that they are to have, such as ["flash"] or ["all"]:
-# see `raftctl manual esp32`.
+# see `raftctl demo --help`.
 [desk]
 flash_kb = {flash_kb}
 state_kb = {state_kb}{habits}

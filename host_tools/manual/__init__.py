@@ -16,15 +16,12 @@ REFERENCE = (
     "apps", "library", "desk", "raftctl", "configuration", "limits", "security", "upgrades",
     "index",
 )  # fmt: skip
-DESIGN = "raft", "storage", "protocol", "esp32", "benchmarks"
-INTERNALS = "architecture", "tests"
-PARTS = {"Owner's guide": GUIDE, "Reference": REFERENCE, "Contributors": DESIGN + INTERNALS}
+PARTS = {"Owner's guide": GUIDE, "Reference": REFERENCE}
 # These pages mention many subjects that other pages explain, so a search lists those first.
 OVERVIEWS = "readme", "first-app", "updates", "upgrades"
-READMES = {"readme": "README.md", "tests": "tests/README.md"}
 # Name -> path in the repository
 PAGES = {
-    name: READMES.get(name, f"host_tools/manual/{name}.md")
+    name: "README.md" if name == "readme" else f"host_tools/manual/{name}.md"
     for names in PARTS.values()
     for name in names
 }
@@ -74,7 +71,8 @@ def sections(page: str) -> list[Section]:
 def text(page: str, heading: str = "") -> str:
     """A page or a section for a terminal; empty if there is none.
 
-    Pictures are left out, and each link becomes the command that shows its target.
+    Pictures are left out, and each link becomes the command that shows its target, or the path of
+    a file that isn't part of the manual.
     """
     return LINK.sub(lambda link: _spelled_out(page, *link.groups()), markdown(page, heading))
 
@@ -94,7 +92,6 @@ def search(words: list[str]) -> list[tuple[Section, str]]:
     """The sections that contain all words, each with an excerpt, the most likely first.
 
     A word also matches longer words that start with it: "lock" finds "locks", but not "clock".
-    The pages on internals count only if the others have nothing.
     """
     patterns = [re.compile(rf"(?<![a-z]){re.escape(word)}", re.IGNORECASE) for word in words]
     phrase = re.compile(r"[a-z]*[\W_]+".join(p.pattern for p in patterns), re.IGNORECASE)
@@ -105,7 +102,7 @@ def search(words: list[str]) -> list[tuple[Section, str]]:
 
     def rank(section: Section) -> tuple[int, ...]:
         return (
-            section.page in (*DESIGN, "index"),
+            section.page == "index",
             absent(section.heading) > 0,
             absent(subjects.get(section.page, "")) > 0,
             not phrase.search(section.plain),
@@ -118,7 +115,6 @@ def search(words: list[str]) -> list[tuple[Section, str]]:
         matches = [match for pattern in patterns if (match := pattern.search(section.plain))]
         if matches and len(matches) == len(patterns):
             hits.append((section, _excerpt(phrase.search(section.plain) or matches[0])))
-    hits = [hit for hit in hits if hit[0].page not in INTERNALS] or hits
     return sorted(hits, key=lambda hit: rank(hit[0]))
 
 

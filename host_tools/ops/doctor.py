@@ -45,7 +45,7 @@ LOW_IDF_BYTES = 10_000  # with about 9 KB of ESP-IDF's heap left, the radio send
 LOW_IDF_MIN_BYTES = 2_000  # too little to receive one more frame
 CLOCK_TOLERANCE = 0.05  # crystals are a thousand times better; a wrong one is off by a half
 MOST_LOST = 0.05  # of the probes; a heartbeat may get lost, two in a row should not
-ERASE_MS = 45  # a sector's, as a rule (manual/esp32.md); everything stands still meanwhile
+ERASE_MS = 45  # a sector's, as a rule (design/esp32.md); everything stands still meanwhile
 STEP_MS = 50  # advice is rounded up to that
 
 

@@ -5,12 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.folders import MANUAL_FOLDER
 from tests.benchmarks import __main__ as bench
 
 
 def test_its_page_has_each_benchmark_and_no_other() -> None:
-    page = (MANUAL_FOLDER / "benchmarks.md").read_text("utf-8")
+    page = Path(__file__).with_name("benchmarks.md").read_text("utf-8")
     rows = re.findall(r"\| `(\w+)` \|", page)
     sections = re.findall(r"`make bench ARGS=(\w+)`", page)
 

@@ -1,4 +1,4 @@
-"""A node's state belongs to its own classes and to its parts (manual/architecture.md)."""
+"""A node's state belongs to its own classes and to its parts (design/architecture.md)."""
 
 import ast
 

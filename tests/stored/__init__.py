@@ -24,7 +24,7 @@ The boards run as much of the app in contents.py as their release can. Its sched
 once and is paused, like the job `fan`, and a run of `water` is under way. Boards have PSRAM from
 0.3.0 on. Those of 0.1.0-546fdb9 and 0.6.0 were also updated over the network.
 
-formats.py says which images have each format of manual/storage.md, and `@opens` marks its tests.
+formats.py says which images have each format of design/storage.md, and `@opens` marks its tests.
 test_formats.py fails if a format lacks either.
 
 At a release, let freeze.py store any new format, and run `python -m tests.stored.freeze VERSION`.

@@ -1,4 +1,4 @@
-"""Which images have each format of the table in manual/storage.md."""
+"""Which images have each format of the table in design/storage.md."""
 
 import pytest
 

@@ -3,7 +3,7 @@
 import ast
 from pathlib import Path
 
-from host_tools.folders import PACKAGE
+from host_tools.folders import FIRMWARE
 from raft.version import VERSION
 from tests.stored.formats import FORMATS
 from tests.stored.images import IMAGES, RELEASES, image_of
@@ -11,7 +11,7 @@ from tests.stored.images import IMAGES, RELEASES, image_of
 
 def formats_in_manual():
     """The released ones. A row such as "founding 1, 2" or "outputs 1, lock names 1" names two."""
-    section = (PACKAGE / "manual" / "storage.md").read_text("utf-8").partition("\n## Formats\n")[2]
+    section = (FIRMWARE / "design" / "storage.md").read_text("utf-8").partition("\n## Formats\n")[2]
     lines = [line for line in section.splitlines() if "| unreleased |" not in line]
     rows = [line.split("|")[1].strip() for line in lines if line.startswith("|")]
     for row in rows[2:]:

@@ -1,6 +1,6 @@
 """Decides on which channel a board's one radio is, and when it looks for the access point.
 
-Pure: no radio and no clock. Time is counted in steps of 125 ms. manual/protocol.md says why.
+Pure: no radio and no clock. Time is counted in steps of 125 ms. design/protocol.md says why.
 
     state      what                        ends when                              next
     JOINING    it scans, and is deaf       it has an address                      JOINED

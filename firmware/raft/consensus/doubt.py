@@ -3,7 +3,7 @@
 A node that may have lost entries or votes is *in doubt*: `Raft.doubt` is the highest index that it
 may have acknowledged. It neither votes nor campaigns, and its replies are marked so that they don't
 count. The doubt ends when that index is committed without it, or when the leader sends TRUST.
-manual/storage.md, "Why that is safe", has the argument.
+design/storage.md, "Why that is safe", has the argument.
 """
 
 from raft.consensus import rpc

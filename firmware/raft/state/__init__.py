@@ -18,7 +18,7 @@ To add an operation that all members must apply, follow expiry.py, the machine o
    `host_tools/client/operations.py`, `client/sync.py` and `aio.py`. List a new method for apps in
    `PARTS` in `host_tools/toolchain/firmware/features.py`, or the linker drops it.
 6. Update the other readers of the log: `host_tools/ops/backup/salvage/state.py` and
-   `virtual/trace_records.py`. Add the new version to the formats in manual/storage.md.
+   `virtual/trace_records.py`. Add the new version to the formats in design/storage.md.
 7. Test it in `tests/firmware/state/`, and add it to `tests/product/harness/calls.py` and
    `tests/product/harness/model.py`. `tests/product/test_old_age.py` shows how to test the gate
    against the last release.

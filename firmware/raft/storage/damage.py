@@ -19,5 +19,5 @@ def record_damage(store: "Store", index: int = 0) -> None:
 def require_free_sector(store: "Store") -> None:
     if store.newest + 1 - store.safe >= store.sectors:
         raise StoreError(
-            "the log is damaged and full, and has to be wiped: see `raftctl manual storage`"
+            "the log is damaged and full, and has to be wiped: see `raftctl manual members`"
         )

@@ -44,7 +44,7 @@ MAX_SECONDS = 1800.0  # every acknowledged write is kept in memory until the end
     type=click.Choice([*HABITS, ALL]),
     multiple=True,
     metavar="NAME",
-    help="A board quirk to imitate (`raftctl manual esp32`), or all; repeatable.",
+    help="A board quirk to imitate, or all; repeatable.",
 )
 @click.option("--raw", "is_raw", is_flag=True, help="Show the nodes' events with their fields.")
 def demo(

@@ -1,6 +1,6 @@
 """How often a client sends, and asks who leads. Times in s (monotonic).
 
-Every datagram that waits on a board takes 1.8 KB of its radio's memory (manual/esp32.md), so a
+Every datagram that waits on a board takes 1.8 KB of its radio's memory (design/esp32.md), so a
 request is repeated only when its reply is later than the measured round trips explain.
 
 A client that misses a reply asks followers who leads only once another leader can have been

@@ -73,6 +73,4 @@ def _reads(program: Program, names: Container[str]) -> Iterator[tuple[str, ast.A
 
 def _error(module: str, owner: str, name: str) -> LinkError:
     member = f"{owner}.{name.partition(private_names.APART)[0]}"
-    return LinkError(
-        f"{module} uses {member}, which the linker would remove (`raftctl manual architecture`)"
-    )
+    return LinkError(f"{module} uses {member}, which the linker would remove")

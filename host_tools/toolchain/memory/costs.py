@@ -11,7 +11,7 @@ from host_tools.toolchain.mpy.bytecode import Module
 FILE = Path(__file__).with_name("costs.toml")
 MEASURED = tomllib.loads(FILE.read_text(encoding="utf-8"))
 COUNTED_NODES = 5  # The cost of a node is that of the leader of so many.
-CHIP_ALLOWANCE = 2_000  # A chip takes so much more than a virtual board (manual/architecture.md).
+CHIP_ALLOWANCE = 2_000  # A chip takes so much more than a virtual board (design/architecture.md).
 CODE_MARGIN = 13_000  # [code] omits what parts add to the node: 10 KB in the starter with a page.
 EXPIRY_BYTES: int = expiry.CODE_BYTES + 256  # of the store, for the first key that expires
 

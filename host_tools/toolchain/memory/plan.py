@@ -1,4 +1,4 @@
-"""The memory plan of a board without PSRAM (manual/architecture.md). It is one inequality:
+"""The memory plan of a board without PSRAM (design/architecture.md). It is one inequality:
 
     node + app + store + what is set aside for work <= heap + loan
 

@@ -39,7 +39,7 @@ def claims() -> list[tuple[str, float]]:
     """What is claimed of the shipped core: a figure, and what it is at most."""
     at_most = [
         ("paper.150_155.median", 287),
-        ("paper.150_200.p99", 513),  # not the worst: see manual/benchmarks.md
+        ("paper.150_200.p99", 513),  # not the worst: see benchmarks.md
         ("paper.12_24.mean", 35),
         ("paper.12_24.worst", 152),
         ("slow_disks.150_155.median", 287),

@@ -1,4 +1,4 @@
-"""Visits every state within some bounds, and checks the rules of manual/raft.md, "Who may vote"."""
+"""Visits every state within some bounds, and checks the rules of design/raft.md, "Who may vote"."""
 
 from collections import deque
 from functools import cache

@@ -1,4 +1,4 @@
-"""The core works without the rest of the library, as manual/raft.md shows."""
+"""The core works without the rest of the library, as design/raft.md shows."""
 
 import importlib
 import re
@@ -9,10 +9,10 @@ import textwrap
 import pytest
 
 from host_tools import micropython
-from host_tools.folders import FIRMWARE, MANUAL_FOLDER
+from host_tools.folders import FIRMWARE
 from raft.wire import messages
 
-MANUAL = (MANUAL_FOLDER / "raft.md").read_text(encoding="utf-8")
+MANUAL = (FIRMWARE / "design" / "raft.md").read_text(encoding="utf-8")
 CONSENSUS = {file.stem for file in FIRMWARE.glob("raft/consensus/[a-z]*.py")} - {"memory_log"}
 LOADED = {
     "raft", "raft.interpreter", "raft.limits", "raft.members", "raft.refusals", "raft.consensus",

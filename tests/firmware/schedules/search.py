@@ -1,4 +1,4 @@
-"""Searches all orders of events for a decision that breaks a rule (manual/architecture.md).
+"""Searches all orders of events for a decision that breaks a rule (design/architecture.md).
 
     python -m tests.firmware.schedules.search TICKS DISTURBANCES
 

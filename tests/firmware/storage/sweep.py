@@ -12,7 +12,7 @@ The oracle knows only what was acknowledged. The outcomes of the next start are:
     silent      the node is trusted, and has lost more
     stuck       the start fails, or the node can't go on
 
-ALLOWED has the outcomes that the fault model permits (manual/storage.md). A repeated alarm takes a
+ALLOWED has the outcomes that the fault model permits (design/storage.md). A repeated alarm takes a
 power cut between a snapshot's end and the next header, and a fault in the sector before it.
 """
 

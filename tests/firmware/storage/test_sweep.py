@@ -1,4 +1,4 @@
-"""A seeded sample of sweep.py: the fault model of manual/storage.md holds on each medium."""
+"""A seeded sample of sweep.py: the fault model of design/storage.md holds on each medium."""
 
 import pytest
 

@@ -27,16 +27,17 @@ def test_a_page_is_rendered_with_its_code_intact_and_its_links_lead_somewhere(pa
     unfenced = re.sub(r"```.*?```", "", source, flags=re.S)
     for block in re.findall(r"\n\n((?:    \S.*\n)(?:    .*\n)*)", unfenced):
         assert block in text
-    assert ".md` in the repository" not in manual.text(page)
+    for path in re.findall(r"`(\S+\.md)` in the repository", manual.text(page)):
+        assert path.startswith(("firmware/design/", "tests/")), path
     for target in re.findall(r"\(`raftctl manual (.+?)`\)", manual.text(page)):
         assert manual.text(*target.split()), target
 
 
-def test_the_index_lists_every_page_in_three_parts():
+def test_the_index_lists_every_page_in_two_parts():
     index = shown()
 
     assert re.findall(r"^  (\S+)", index, re.M) == list(manual.PAGES)
-    assert re.search(r"(?s)^Owner's guide\n.*\nReference\n.*\nContributors\n", index)
+    assert re.search(r"(?s)^Owner's guide\n.*\nReference\n", index)
 
 
 def test_a_section_is_shown_with_its_subsections_and_no_more():
@@ -56,11 +57,9 @@ def test_each_result_of_a_search_is_a_command_that_shows_the_words():
         assert "fencing" in text and "import" in text
 
 
-def test_pages_for_contributors_are_found_only_if_the_manual_has_nothing():
-    pages = set(re.findall(r"^raftctl manual (\S+)", shown("heap"), re.M))
-
-    assert "limits" in pages and pages.isdisjoint(manual.INTERNALS)
-    assert "raftctl manual architecture " in shown("wait_io_event")
+def test_a_design_page_is_named_by_its_path_and_is_not_searched():
+    assert "storage (`firmware/design/storage.md` in the repository)" in manual.text("index")
+    assert "has nothing" in shown("wait_io_event", status=2)
 
 
 def test_headings_are_found_first_and_the_name_of_a_page_can_be_searched_for():

@@ -1,4 +1,4 @@
-"""The layout of the firmware's files (manual/architecture.md)."""
+"""The layout of the firmware's files (design/architecture.md)."""
 
 from collections import Counter
 

@@ -56,12 +56,15 @@ def test_a_page_shows_a_picture_that_is_small_and_needs_no_other_file(picture: s
     assert [url for url in found(URL, file) if not url.startswith("#")] == []
 
 
-def test_every_page_is_in_raftctl_manual_and_in_the_index() -> None:
+def test_every_page_is_in_the_index_and_all_but_the_design_pages_in_raftctl_manual() -> None:
     folders = "boards", "firmware", "host_tools", "tests"
     pages = {page for folder in folders for page in (PROJECT / folder).rglob("*.md")}
     signposts = {PROJECT / folder / "README.md" for folder in folders}
     known = {PROJECT / path for path in manual.PAGES.values()}
-    assert pages | {PROJECT / "README.md"} == known | signposts
+    index_page = PROJECT / manual.PAGES["index"]
+    linked = {(index_page.parent / link).resolve() for link in found(LINK, index_page)}
+    design = {page for page in pages & linked if page.parent != index_page.parent}
+    assert pages | {PROJECT / "README.md"} == known | signposts | design
 
     index = {part.heading: part.source for part in manual.sections("index")}
     for part, names in manual.PARTS.items():

@@ -1,4 +1,4 @@
-"""Jobs that run at set times or intervals (manual/architecture.md).
+"""Jobs that run at set times or intervals (design/architecture.md).
 
 How the rules for runs in manual/loads.md are kept:
 

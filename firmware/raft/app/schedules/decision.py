@@ -1,4 +1,4 @@
-"""What a schedule does next (manual/architecture.md). Nothing here reads a clock or the store."""
+"""What a schedule does next (design/architecture.md). Nothing here reads a clock or the store."""
 
 from raft.app.locks.hold_format import FOR_EVER_S
 

@@ -1,4 +1,4 @@
-"""Carries out what decision.py decides (manual/architecture.md).
+"""Carries out what decision.py decides (design/architecture.md).
 
 On every board pacer.py starts a `step` each second, which reads the store. On the holder of the
 lock it then decides, and stores the record by compare-and-set. The schedule's own task only holds

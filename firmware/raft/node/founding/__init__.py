@@ -1,4 +1,4 @@
-"""Keeps the logs of different foundings apart (manual/protocol.md, "Foundings")."""
+"""Keeps the logs of different foundings apart (design/protocol.md, "Foundings")."""
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

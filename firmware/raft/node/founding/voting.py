@@ -1,4 +1,4 @@
-"""Says whether a node may vote, and why not (manual/raft.md, "Who may vote")."""
+"""Says whether a node may vote, and why not (design/raft.md, "Who may vote")."""
 
 # The linker replaces constants. Any other name would nest a third import within a hello, and a
 # short heap would load that module a second time.

@@ -1,4 +1,4 @@
-"""Splits a status into pages of one datagram each (manual/protocol.md).
+"""Splits a status into pages of one datagram each (design/protocol.md).
 
 A board keeps nothing between two requests. A page ends with a cursor, which names a field and an
 item in it, so a value that grows meanwhile can't push another one out of the status.

@@ -3,7 +3,7 @@
 What differs is written, and nothing else; while it is, the board has no main.py: a board that was
 left halfway starts no node of mixed parts, and waits at its REPL to be deployed again.
 
-A deployment by cable removes `versions/`, converts any earlier layout (manual/storage.md), and
+A deployment by cable removes `versions/`, converts any earlier layout (design/storage.md), and
 removes the node's `config.json`. Libraries in `lib/` stay, but the app's take precedence.
 """
 
@@ -20,7 +20,7 @@ from host_tools.ops.deploy.plan import CONFIG, sha256
 from host_tools.toolchain.apps.app_folder import APPS, BLOCK_BYTES, DATA_LIST, FAILURE_FILE
 from host_tools.toolchain.firmware.linked_firmware import MAIN
 
-OLD_CONFIG = "config.json"  # of layout 1 (manual/storage.md); now that name is the app's
+OLD_CONFIG = "config.json"  # of layout 1 (design/storage.md); now that name is the app's
 OURS_ALONE = ("raft", "board")  # anything else in these is left over from an older version
 FOLDERS = (*OURS_ALONE, APPS)
 VERSIONS = "versions"  # that came over the network since (firmware/board/versions.py)

@@ -16,7 +16,7 @@ from host_tools.raftlib import CLIENT
 from host_tools.toolchain import archive
 
 OLDEST = "0.9.0"  # of the versions that upgrade while their cluster runs
-OLD_CHECKPOINT_BYTES = 12  # of checkpoint 1, which versions before 0.8.0 write (manual/storage.md)
+OLD_CHECKPOINT_BYTES = 12  # of checkpoint 1, which versions before 0.8.0 write (design/storage.md)
 CHECKPOINT_BYTES = """
 import esp32
 try:
