@@ -81,7 +81,7 @@ CLUSTER_KEYS = (
 MAX_ROOM_KB = 24  # what the flash log of every kind of board holds
 MAX_NODE = 254
 MAX_NODES = members.MAX_MEMBERS
-# A leader without PSRAM keeps 36 sessions at most, and each node 4 watches (manual/limits.md).
+# A leader without PSRAM keeps 36 sessions at most, and each node 4 watches (raft/limits.py).
 MAX_CLIENTS = 32
 WATCHERS_PER_NODE = 4
 CLIENT_ROLES = ("read", "write")

@@ -10,7 +10,6 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.config import cluster
-from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.checks import apps
 from host_tools.ops.deploy.outcome import Heap
@@ -183,10 +182,8 @@ def limits_of(is_small):
         ("client [channels]", "MAX_CHANNELS"),
     ],
 )
-def test_the_manual_has_the_limits_of_the_firmware(row, name):
-    page = "".join(
-        (MANUAL_FOLDER / f"{n}.md").read_text("utf-8") for n in ("limits", "architecture")
-    )
+def test_the_design_has_the_limits_of_the_firmware(row, name):
+    page = (FIRMWARE / "design" / "architecture.md").read_text("utf-8")
     (line,) = [line for line in page.splitlines() if line.startswith(f"| {row}")]
 
     assert line.split(" | ")[1:3] == [f"{limits_of(small)[name]:,}" for small in (False, True)]
