@@ -14,7 +14,7 @@ GUIDE = (
 )  # fmt: skip
 REFERENCE = (
     "apps", "library", "desk", "raftctl", "configuration", "limits", "security", "upgrades",
-    "index",
+    "how-it-works", "index",
 )  # fmt: skip
 PARTS = {"Owner's guide": GUIDE, "Reference": REFERENCE}
 # These pages mention many subjects that other pages explain, so a search lists those first.

@@ -1,4 +1,4 @@
-"""Test the shipped Raft core in virtual time, under CPython or MicroPython (design/raft.md)."""
+"""Test the shipped Raft core in virtual time, under CPython or MicroPython (how-it-works.md)."""
 
 # The ends of long chains of imports come first: deeply nested imports overflow MicroPython's stack.
 import raft.consensus.leader

@@ -32,7 +32,12 @@ class Scenario:
     """The nodes 1 to `nodes`, or the given servers. `scenario[1]` is node 1.
 
     core: `Raft`, `PlainRaft` or a subclass of your own. seed: of the election timeouts.
-    logs: by node, the term of each entry that it starts with. options: of the core.
+    logs: by node, the term of each entry that it starts with. Entry 3 of term 2 is the command
+    "3.2". An entry counts as committed if a majority has it, and so does each log that ends in a
+    later term. options: `lease`, `remove_dead_ms` and `least_voters` of the core.
+
+    `src` and `dst` of a call are an id or a tuple of ids, and all nodes if they are left out. A
+    call that the core refuses raises `raft.refusals.Refused`, and has no effect.
     wire: the messages that are under way, the oldest first. cut: the links (from, to) that lose
     everything. down: the nodes without power.
     Each step raises Violation if it breaks Figure 3, or if a node replies to a read with old data.
@@ -141,7 +146,8 @@ class Scenario:
     def change(self, leader: int, nodes: "Ids", role: str, priority: int = 0) -> int:
         """Propose that these nodes get that role, and return the entry's index. Raises Refused.
 
-        A node that doesn't exist yet is started with an empty flash.
+        A node that doesn't exist yet is started with an empty flash. A non-voter gets only every
+        eighth heartbeat, so `run(2000)` lets it catch up.
         """
         ids = (nodes,) if isinstance(nodes, int) else nodes
         if not ids:

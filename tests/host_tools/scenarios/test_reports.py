@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from host_tools.folders import FIRMWARE
+from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from host_tools.scenarios import PlainRaft, Scenario, recording, scenes
 from host_tools.ui.web.feed import Feed, narrated
 from host_tools.ui.web.scenario_report import as_text
@@ -201,18 +201,21 @@ def test_each_caption_ends_with_an_assertion_on_the_nodes(scene):
 
 
 def test_the_manual_shows_a_tested_scenario_and_each_point_has_a_scene_and_a_test():
-    page = (FIRMWARE / "design" / "raft.md").read_text("utf-8")
-    rows = re.findall(r"\| \*([^*|]+)\* \|.*\| `(test_\w+)` \|", page)
+    page = (MANUAL_FOLDER / "how-it-works.md").read_text("utf-8")
+    design = (FIRMWARE / "design" / "raft.md").read_text("utf-8")
+    named = re.findall(r"\(Scene: \*(.+)\*\)", page)
+    rows = re.findall(r"\| \*([^*|]+)\* \|.*\| `(test_\w+)` \|", design)
     files = (FIRMWARE.parent / "tests").glob("[fh]*/*/test_*.py")
     tests = "".join(file.read_text("utf-8") for file in files)
 
+    assert len(named) >= 14 and {*named} <= {*scenes.SCENES}
     assert len(rows) >= 14 and {scene for scene, _ in rows} <= {*scenes.SCENES}
     assert [test for _, test in rows if f"def {test}(" not in tests] == []
     assert tests.count(re.search(r"def test_a_split_vote\(\)[^`]*", page)[0]) == 1
 
 
 def test_the_manuals_scenario_without_a_rule_passes():
-    page = (FIRMWARE / "design" / "raft.md").read_text("utf-8")
+    page = (MANUAL_FOLDER / "how-it-works.md").read_text("utf-8")
     names = {}
     exec(re.search(r"```python\n(import pytest.*?)```", page, re.S)[1], names)
 
