@@ -178,7 +178,7 @@ class Node(Driver):
     def reading(
         self, name, *, unit=None, min=None, max=None, max_age_s=120, measure=None, tolerance=None
     ):
-        """Declare a sensor's shared value (manual/settings.md). Raises ValueError."""
+        """Declare a sensor's shared value (manual/readings.md). Raises ValueError."""
         _require_unstarted(self, "reading")
         from raft.app.settings.new_reading import declare_reading
 

@@ -9,8 +9,8 @@ from host_tools.folders import FIRMWARE
 
 # The pages by their names, in the order of index.md
 GUIDE = (
-    "readme", "first-app", "setup", "wiring", "schedules", "outputs", "settings", "loads",
-    "page", "updates", "members", "troubleshooting",
+    "readme", "first-app", "setup", "wiring", "outputs", "schedules", "settings", "readings",
+    "recipes", "guarantees", "page", "updates", "members", "troubleshooting",
 )  # fmt: skip
 REFERENCE = (
     "apps", "library", "desk", "raftctl", "configuration", "limits", "security", "upgrades",

@@ -1,15 +1,12 @@
 """Declared readings on simulated boards. Each sensor reports the true time, and so its own age."""
 
-import re
-
 import pytest
 
-from host_tools import manual
 from host_tools.simulation import Simulation
 from host_tools.testing import Project
 from tests.product.harness.scenes import running, said, until
 from tests.product.test_schedules import blackout, call
-from tests.support.project import projects
+from tests.support.project import manual_apps, projects
 
 MAX_AGE_S = 20
 PROGRAM = f"""
@@ -237,7 +234,7 @@ def test_a_sample_that_is_no_number_is_named_as_the_cause(tmp_path, sample):
 
 @pytest.mark.slow
 def test_the_frost_guard_of_the_manual(tmp_path):
-    app = re.search(r"```python\n(.*?)```", manual.markdown("settings", "readings"), re.S)[1]
+    app = manual_apps.recipe("a-frost-guard")
     assert len([line for line in app.splitlines() if line]) <= 19
     projects.make(tmp_path, app, 1)
     with Project(tmp_path / "cluster.toml") as project:

@@ -1,4 +1,4 @@
-"""Rules 5 to 7 of schedules (manual/loads.md) on whole boards, also across an upgrade."""
+"""Rules 5, 6 and 11 of manual/guarantees.md on whole boards, also across an upgrade."""
 
 from dataclasses import replace
 

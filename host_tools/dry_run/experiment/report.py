@@ -15,15 +15,15 @@ GUARD = 'write `node.output({pin}, lock="{lock}"{safe})` in place of its Pin'
 FINALLY = "set it back in `finally:`, and switch its supply by a node.output()"
 RESUME = "give the schedule resume=True, and the device a time limit of its own"
 FOLLOW = (
-    "keep a node.output() on in an exclusive job that follows the time (`raftctl manual outputs`)"
+    "keep a node.output() on in an exclusive job that follows the time (`raftctl manual recipes`)"
 )
 SCHEDULE = 'write `@node.schedule("{name}", ...)`, whose runs start only once'
 LOOP = SCHEDULE + ", or put lasting work in `while True:`"
 ONCE = "do it only `if not run.done_s:`, with no run.sleep() in that block, or remove resume=True"
 AT_THE_END = "move it behind the last run.sleep(), or remove resume=True"
 MEASURE = (
-    "a loop that measures must keep its count in the store (`raftctl manual outputs "
-    "a-loop-that-measures`), or remove resume=True"
+    "a loop that measures must keep its count in the store (`raftctl manual recipes "
+    "a-meter`), or remove resume=True"
 )
 UNREACHED = "the dry run never came to this wait, so no takeover was tried here"
 NEVER_ON = (

@@ -8,7 +8,6 @@ import pytest
 from selenium.webdriver import Keys
 
 from host_tools.config.free_ports import free_port
-from host_tools.folders import FIRMWARE
 from raft.app.locks.hold_format import APP_S, OWNER_S
 from tests.boards.board import PROMPT, level
 from tests.boards.page import PASSWORD, released, save_app_and_password, serving
@@ -16,6 +15,7 @@ from tests.boards.several_boards import Desk
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.owner import APP, PHONE, Owner
 from tests.support.processes.clusters import free_cluster
+from tests.support.project.manual_apps import recipe
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -29,8 +29,7 @@ window.fetch = (url, options) => (bodies.push(options.body), original(url, optio
 
 def frost_guard() -> str:
     """Only board 1 has a sensor, which reads -2.5 °C."""
-    manual = (FIRMWARE.parent / "host_tools" / "manual" / "settings.md").read_text("utf-8")
-    app = re.findall(r"```python\n(.*?)```", manual, re.S)[0]
+    app = recipe("a-frost-guard")
     sensor = "sensor = (lambda: -2.5) if node.id == 1 else None"
     app = re.sub(r"(?s)bus = .*?else None", sensor, app).replace(", ds18x20, machine, onewire", "")
     return app.replace("min_off_s=30", "min_off_s=1").replace("max_age_s=60", "max_age_s=30")

@@ -1,4 +1,4 @@
-"""Plays every short sequence of events on the life of a run, and judges it by manual/loads.md.
+"""Plays every short sequence of events on the life of a run, and judges it by manual/guarantees.md.
 
     python -m tests.firmware.schedules.sweep LENGTH
 

@@ -41,10 +41,10 @@ def test_the_index_lists_every_page_in_two_parts():
 
 
 def test_a_section_is_shown_with_its_subsections_and_no_more():
-    text = shown("settings", "readings")
+    headings = re.findall(r"^(.+)\n---", shown("schedules", "the-time-of-day"), re.M)
 
-    assert re.findall(r"^(.+)\n---", text, re.M) == ["Readings", "Sensors", "After a start"]
-    assert "After a start" not in shown("settings", "sensors")
+    assert headings == ["The time of day", "Time zones", "A time that is wrong"]
+    assert "A time that is wrong" not in shown("schedules", "time-zones")
     assert shown("APPS", "Shared", "data") == shown("apps", "shared-data")
 
 
@@ -93,7 +93,7 @@ def test_the_words_that_newcomers_bring_find_their_page(words, page):
         ("Wi-Fi password", "configuration"),
         ("exit code", "raftctl"),
         ("battery", "apps"),
-        ("thermostat", "settings"),
+        ("thermostat", "readings"),
         ("downgrade", "upgrades"),
     ],
 )

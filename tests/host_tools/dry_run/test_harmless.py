@@ -14,6 +14,7 @@ from tests.boards import deployed
 from tests.boards.apps import running
 from tests.boards.apps.corpus import API, LANGUAGE, SETTINGS
 from tests.support.project.dry_runs import outcomes
+from tests.support.project.manual_apps import DUPLEX
 
 pytestmark = pytest.mark.slow
 
@@ -88,7 +89,7 @@ def test_no_app_of_the_manual_is_refused(tmp_path):
     ]
     apps = [text for text in texts if "from_config()" in text and "node.run()" in text]
 
-    found = outcomes(tmp_path, apps).values()
+    found = outcomes(tmp_path, [*apps, DUPLEX]).values()
 
     assert len(apps) > 5
     assert not [line for outcome in found for line in outcome.mistakes + outcome.warnings]

@@ -4,14 +4,13 @@ import re
 
 import pytest
 
-from host_tools import manual
 from host_tools.cli.commands import jobs as command
 from host_tools.client import NotCommitted, Refused
 from host_tools.ops.diagnosis import health, jobs, survey
 from host_tools.testing import Project
 from host_tools.testing.simulate.schedule import Options, Run
 from raft.app.schedules.ledger import Record
-from tests.support.project import projects
+from tests.support.project import manual_apps, projects
 
 PUMP = """
 relay = node.output(26, "pump", %s)
@@ -44,10 +43,7 @@ async def button():
 
 
 def duplex():
-    page = manual.markdown("outputs", "locks-and-jobs")
-    (app,) = [one for one in re.findall(r"```python\n(.*?)```", page, re.S) if "rotate=True" in one]
-    assert len(app.splitlines()) <= 20
-    return app.replace("node.run()", "")
+    return manual_apps.DUPLEX.replace("node.run()", "")
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.folders import MANUAL_FOLDER
-from tests.support.project import projects, worked_example
+from tests.support.project import manual_apps, projects, worked_example
 
 pytestmark = pytest.mark.slow
 
@@ -18,6 +18,7 @@ APPS = {
     if "node.output(" in app and "node.run()" in app
 }
 APPS["greenhouse"] = (worked_example.SHIPPED / "apps" / "pump.py").read_text("utf-8")
+APPS["duplex"] = manual_apps.DUPLEX
 OPTIONS = '[clock]\ntimezone = "Europe/Berlin"\nserver = "192.0.2.1"\n'
 
 

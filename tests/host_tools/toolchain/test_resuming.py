@@ -1,14 +1,12 @@
 """The warnings about functions that can't be resumed, and the forms that they recommend."""
 
-import re
 from textwrap import indent
 
 import pytest
 
-from host_tools.folders import MANUAL_FOLDER
 from host_tools.testing import Project
 from host_tools.testing.simulate.schedule import Options, Run
-from tests.support.project import dry_runs, projects
+from tests.support.project import dry_runs, manual_apps, projects
 
 HEAD = """
 a, b, c = [node.output(pin, "water") for pin in (25, 26, 27)]
@@ -48,10 +46,6 @@ def app_with(body):
     return HEAD + indent(body.replace("~", "await run.sleep"), "    ")
 
 
-def apps_in(page):
-    return re.findall(r"```python\n(.*?)```", page.read_text("utf-8"), re.S)
-
-
 @pytest.mark.slow
 def test_the_check_shows_what_cannot_be_resumed(tmp_path):
     apps = {app_with(body): words for body, words in RUNNABLE + OTHERS}
@@ -76,7 +70,7 @@ def test_simulate_says_the_same(tmp_path, body, words):
     "outage_at, result", [(999, "done"), (20, "done"), (50, "cut"), (57, "cut")]
 )
 def test_a_count_in_the_store_outlasts_a_takeover(tmp_path, outage_at, result):
-    app = apps_in(MANUAL_FOLDER / "outputs.md")[-1]
+    app = manual_apps.recipe("a-meter")
     app = app.replace("node.run()", "").replace("node = Node.from_config()", "")
     with Project(projects.make(tmp_path, app), date="2026-06-01 05:59:40") as project:
         run, litres = project.jump_to_run(), 0

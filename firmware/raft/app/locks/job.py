@@ -229,7 +229,7 @@ class Job:
     # What a taking calls
 
     async def is_held_back(self, is_granted: bool = True) -> int:
-        """Rules 6 and 7. A paused schedule keeps a holder, which records the runs that it skips."""
+        """Rules 6 and 11. A paused schedule keeps a holder, which records the runs it skips."""
         if is_granted and self._expiry:  # Count it now, because the load may reset this board too.
             self.took_expired = self.review_at_s = 1
         await self.read_holds(0, True)

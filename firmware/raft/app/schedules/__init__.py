@@ -1,6 +1,6 @@
 """Jobs that run at set times or intervals (design/architecture.md).
 
-How the rules for runs in manual/loads.md are kept:
+How the rules for runs in manual/guarantees.md are kept:
 
 1. The record announces the next due time. Once that has come, only a result moves it on, in the
    same write. A decision gives one result, and the history gets it before the next. A time

@@ -1,4 +1,4 @@
-"""A sensor's value that all boards share (manual/settings.md).
+"""A sensor's value that all boards share (manual/readings.md).
 
 reading_keys.py describes what it stores. The cluster's time stands still in an outage, so each
 board dates the value by its own clock.
