@@ -1,6 +1,10 @@
 """What differs between operating systems. `posix.py` and `windows.py` have the same names.
 
 What a node's own process needs is in `virtual/system.py` and `local/runtime/windows.py`.
+
+On Windows, Ctrl-Break takes the place of SIGTERM, and any other end of a node is like a power cut.
+`raftctl lock` kills its command without a signal first, and can't while it is suspended itself.
+A local node's app has no `select.poll`.
 """
 
 import sys
