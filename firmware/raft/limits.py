@@ -1,7 +1,7 @@
 """The bounds on what a node keeps in RAM: the board's side of the memory plan.
 
 host_tools/toolchain/memory/ computes a node's reserve from these, the linker puts them into the
-code as constants, and a test compares manual/limits.md with them. A leader with a large heap
+code as constants, and a test compares architecture.md with them. A leader with a large heap
 applies the bounds named SMALL_ while any member has a small one (capacity/admission.py).
 """
 

@@ -1,6 +1,6 @@
 """Measures the costs in the memory plan, on virtual boards.
 
-`make sizes` writes them to costs.toml, and to the table in manual/limits.md.
+`make sizes` writes them to costs.toml, and to the table in design/architecture.md.
 A cost is the difference between two runs of programs/apps/parts.py, so all parts share one link.
 Time is virtual (world.py), so the load of this machine changes no figure.
 """
@@ -24,7 +24,7 @@ from host_tools.config import cluster
 from host_tools.config.model import BOTH, WIFI
 from host_tools.config.target import Target
 from host_tools.device import heaps
-from host_tools.folders import MANUAL_FOLDER
+from host_tools.folders import FIRMWARE
 from host_tools.ops import client_boards
 from host_tools.ops.deploy.plan import CONFIG
 from host_tools.ops.memory import board_plan
@@ -45,7 +45,7 @@ TOLERANCE = 1024  # of each cost: in some layouts of a heap, a stale pointer kee
 SAMPLES, LASTING = 12, 4  # seconds: of sampling, and for which memory has to stay in use
 CLIENT_ID = 11
 MANY = 4  # of a part, to find the cost of each further one
-PAGE = MANUAL_FOLDER / "limits.md"
+PAGE = FIRMWARE / "design" / "architecture.md"
 EMPTY_APP = "from raft import Node\nnode = Node.from_config()\nnode.run()\n"
 
 
