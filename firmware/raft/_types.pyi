@@ -170,7 +170,13 @@ class Run:
         """End the run as skipped. A resumed run counts as cut."""
 
 class JobState(TypedDict):
-    """`next_utc` is in Unix seconds. `paused_s` is None for a pause without an end."""
+    """`next_utc` is in Unix seconds. `paused_s` is None for a pause without an end.
+
+    overrun_pin: the output whose overruns have stopped the job.
+    resumes: whether a takeover can continue the last run.
+    skips_utc: a time before `next_utc` that is skipped, since it comes too soon after the last run.
+    wait_s: the time until an interval's next run, as of up to a minute ago.
+    """
 
     runs: int
     result: str | None

@@ -152,7 +152,7 @@ def test_the_vent_reverses_after_a_pause_and_stops_at_its_end(tmp_path):
 @pytest.mark.slow
 def test_three_players_who_press_at_once_share_two_credits(tmp_path):
     with project_of(tmp_path, recipe("shared-credits")) as project:
-        project.set("credits/left", 2)
+        project._client.add("credits/left", 2)  # as `raftctl count` does
         project.run(3)
         set_inputs(project, {4: 0})
         project.run(3)

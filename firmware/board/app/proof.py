@@ -4,6 +4,10 @@ The job's `fault` becomes NO_PROOF if the output is on without it, and STUCK if 
 no board can be driving the load. The proof is read four times a second. failed_load.py says what
 follows from NO_PROOF.
 
+Outputs may share a sensor if they have the same lock. Under an exclusive job, only the holder knows
+whether the load is driven. So if each board has its own pump and sensor, a welded contact shows
+only in that board's next turn.
+
 A step of a run may be shorter than `proof_s`. The run falls short if no proof has followed most of
 the output's time on. The proof may come after the step, unless another output may be its cause.
 """

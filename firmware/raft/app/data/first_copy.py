@@ -1,6 +1,14 @@
 """Keeps an app from its settings, dicts and counters until the board has them. Loaded for that.
 
 A task often reads a setting once and then sleeps, so its first read must not be too early.
+
+A local read can't wait, so it raises NotCommitted in the code that isn't held back:
+
+- A callback of a `Timer` or of `Pin.irq` ends at the read.
+- A task that opens a dict itself, on a new node or by a computed name, starts again once the values
+  are there. A run, or a coroutine of the app's own, fails.
+- The coroutine that calls `node.serve()` may read before its next `await`. A node then restarts
+  once it has the values, and a client board's app fails.
 """
 
 from raft.interpreter import IS_CLIENT, sleep_ms

@@ -4,7 +4,7 @@ The list has no room for more fields, so overruns use spare values of three:
 
 - The thousands of OWNER_SERIAL aren't 0 while a first overrun counts.
 - COUNTING_H is then HOURS_BASE + the hours for which it still counts. Version 0.9.0 stores a
-  smaller number there, which stands for all seven days.
+  smaller number there, which stands for all seven days. The hours pass only while boards run.
 - A second overrun stops the job. OWNER_S is then STOPPED_S + the pin's number.
 """
 
