@@ -30,7 +30,8 @@ node.run()
 
 def printed(page: str, section: str) -> str:
     """The first app of that section."""
-    return re.findall(r"```python\n(.*?)```", manual.markdown(page, section), re.S)[0]
+    apps: list[str] = re.findall(r"```python\n(.*?)```", manual.markdown(page, section), re.S)
+    return apps[0]
 
 
 def recipe(section: str) -> str:
