@@ -3,8 +3,10 @@
 import ast
 import json
 import re
+import runpy
 import shlex
 import textwrap
+from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
@@ -47,6 +49,28 @@ def test_the_starter_passes_and_a_pump_without_a_lock_is_caught_and_replays(tmp_
     assert "--date 2030-06-01" in finding["replay"]
     replayed = raftctl(*shlex.split(finding["replay"])[1:], status=1)
     assert finding["message"] in replayed and "\n  ".join(finding["timeline"]) in replayed
+
+
+def run_the_starters_test() -> None:
+    variables = runpy.run_path("test_pump.py")
+    (test,) = [variables[name] for name in variables if name.startswith("test_")]
+    test()
+
+
+@pytest.mark.parametrize("nodes", ["1", "2", "3"])
+def test_the_starters_test_passes_with_any_number_of_boards(nodes: str) -> None:
+    raftctl("init", "--desk", "--starter", "--nodes", nodes)
+
+    run_the_starters_test()
+
+
+def test_the_starters_test_fails_if_no_board_finishes_the_run(tmp_path: Path) -> None:
+    raftctl("init", "--desk", "--starter")
+    app = tmp_path / "apps" / "pump.py"
+    app.write_text(app.read_text("utf-8").replace("resume=True", "resume=False"), "utf-8")
+
+    with pytest.raises(AssertionError):
+        run_the_starters_test()
 
 
 def test_the_starter_keeps_its_secrets_out_of_git_and_adds_to_a_gitignore(tmp_path):
