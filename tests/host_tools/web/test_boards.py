@@ -63,10 +63,11 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
             browser.press("Remove")
             browser.driver.switch_to.alert.accept()
             browser.wait(lambda: f"{removed} is no member any more" in browser.text("#events"))
+            browser.wait(lambda: re.search(r"counts nodes . and . as", browser.text("#events")))
             browser.one("#network summary").click()
             browser.press("Add a node")
             browser.driver.switch_to.alert.accept()
-            browser.wait(lambda: "voters are now nodes 1, 2 and 3" in browser.text("#events"))
+            browser.wait(lambda: "counts nodes 1, 2 and 3 as" in browser.text("#events"))
 
             # A plug is pulled: what the others print tells of the election
             first = agreed(browser, boards)
