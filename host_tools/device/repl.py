@@ -4,6 +4,7 @@ import binascii
 import hashlib
 import struct
 import time
+import zlib
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
@@ -32,7 +33,8 @@ BOOT_S = 1.0  # boot.py's share of the time to a safe pin (RESTART_MS, firmware/
 READ_S = 10.0  # the longest that a board may be silent in the middle of something
 COMPACTING = 9  # times as long for work on files: any write may make littlefs compact a folder
 SLOW_BYTES_PER_S = 2048  # allowed for a file system that has to erase and move blocks
-CHUNK = 2048  # bytes of a file sent at a time; a board holds them three times over
+WINDOW_BITS = 12
+CHUNK = 1 << WINDOW_BITS  # bytes of a file sent at a time: a block of flash, and zlib's window
 PROMPT = b">>> "
 CTRL_B, CTRL_C, CTRL_D = b"\x02", b"\x03", b"\x04"
 # `except:` catches the first; the next comes before it has gone on to its `try`. At last, out of a
@@ -41,6 +43,16 @@ STORM = 20 * CTRL_C + CTRL_B
 MISSING = "ImportError", "AttributeError"  # errors of a MicroPython that lacks a feature
 ISOLATED = "import builtins\nbuiltins.exec({!r}, builtins.globals().setdefault('_raftctl', {{}}))"
 NO_SPACE = 28  # ENOSPC, as MicroPython's OSError tells it
+# The serial line is the bottleneck of a deployment, so files travel compressed. A damaged chunk
+# becomes empty, which the file's hash then shows.
+INFLATE = f"""
+import binascii, deflate, io
+def inflate(text):
+    try:
+        return deflate.DeflateIO(io.BytesIO(binascii.a2b_base64(text))).read({CHUNK})
+    except (OSError, EOFError, ValueError):
+        return b""
+"""
 
 # Before it raises, mpremote prints what the board has sent last.
 transport_serial.print = lambda *said: None
@@ -71,6 +83,12 @@ class BoardFailed(ReplError):
 # (s); 0 if there is none.
 Reset = Callable[[str], float]
 T = TypeVar("T")
+
+
+def inflating(chunk: bytes) -> str:
+    """The expression that gives these bytes, at most CHUNK, on a board that has run INFLATE."""
+    text = binascii.b2a_base64(zlib.compress(chunk, 9, WINDOW_BITS), newline=False)
+    return f"inflate({text!r})"
 
 
 class _Transport(SerialTransport):  # type: ignore[misc]
@@ -237,10 +255,9 @@ class Repl:
 
     def send(self, function: str, data: bytes, progress: Callable[[int], None]) -> None:
         """Call a function there with the data, piece by piece. progress: as in `write`."""
-        self.run("from binascii import a2b_base64", len(data))
+        self.run(INFLATE, len(data))
         for at in range(0, len(data), CHUNK):
-            text = binascii.b2a_base64(data[at : at + CHUNK], newline=False)
-            self.run(f"{function}(a2b_base64({text!r}))", len(data))
+            self.run(f"{function}({inflating(data[at : at + CHUNK])})", len(data))
             progress(min(at + CHUNK, len(data)))
 
     def restart(self) -> serial.Serial:

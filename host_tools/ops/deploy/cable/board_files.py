@@ -7,13 +7,12 @@ A deployment by cable removes `versions/`, converts any earlier layout (design/s
 removes the node's `config.json`. Libraries in `lib/` stay, but the app's take precedence.
 """
 
-import base64
 from collections.abc import Collection, Iterable, Mapping
 from pathlib import PurePosixPath
 
 from host_tools.device import romfs
 from host_tools.device.flashing import Report
-from host_tools.device.repl import CHUNK, BoardFailed, Repl
+from host_tools.device.repl import CHUNK, INFLATE, BoardFailed, Repl, inflating
 from host_tools.device.romfs import ROM
 from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.deploy.plan import CONFIG, sha256
@@ -30,11 +29,11 @@ AT_ROOT = (*(name + end for name in (MAIN, CONFIG, DATA_LIST) for end in ("", NE
 # What the board does. held() tells the hash of each file that may be ours, one by one to spare the
 # heap; facts() the free bytes, the data files of the last deployment, and whether there are later
 # versions and an old configuration. take(path, hash) lets a file that was written take its place;
-# put(path, base64, hash) writes a short one first. prune(folder) removes the empty folders there;
+# put(path, data, hash) writes a short one first. prune(folder) removes the empty folders there;
 # drop(folder) one with all that it has.
 ON_BOARD = f"""
 import os
-from binascii import a2b_base64, hexlify
+from binascii import hexlify
 from hashlib import sha256
 
 def hash_of(path):
@@ -76,9 +75,9 @@ def take(path, sum):
         os.rename(path + {NEW!r}, path)
     print(repr(is_whole))
 
-def put(path, text, sum):
+def put(path, data, sum):
     with open(path + {NEW!r}, "wb") as f:
-        f.write(a2b_base64(text))
+        f.write(data)
     take(path, sum)
 
 def prune(folder):
@@ -106,7 +105,7 @@ def synchronise(
     repl: Repl, wanted: Mapping[str, bytes], report: Report
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """The paths that were written, and those that were removed. Raises DeployError, ReplError."""
-    repl.run(ON_BOARD)
+    repl.run(INFLATE + ON_BOARD)
     largest = max(map(len, wanted.values()), default=0)
     held = repl.value("print('{', end='')\nheld()\nprint('}')", largest)
     free, listed, has_versions, has_old_config = repl.value("facts()", BLOCK_BYTES)
@@ -181,8 +180,7 @@ def _write(repl: Repl, contents: Mapping[str, bytes], report: Report) -> None:
         if path == ROM:
             is_whole = romfs.write(repl, data, tell)
         elif len(data) <= CHUNK:  # in one round trip, and not five
-            text = base64.b64encode(data)
-            is_whole = repl.value(f"put({path!r}, {text!r}, {sha256(data)!r})", len(data))
+            is_whole = repl.value(f"put({path!r}, {inflating(data)}, {sha256(data)!r})", len(data))
             tell(len(data))
         else:
             repl.write(path + NEW, data, tell)
