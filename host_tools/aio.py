@@ -84,6 +84,7 @@ class AsyncClient(HasExchange):
         own = self._connect()
         own.setblocking(False)
         self._asks.open(own)
+        self._asks.use_batches(self._loop.call_soon)
         # No transport of asyncio's: that takes 256 KB for each datagram, and reads one a turn.
         self._receiver: asyncio.Task[None] | None = None
         try:

@@ -42,7 +42,7 @@ from raft.storage.log import Log
 from raft.storage.note_file import NOTE_FILE, NoteFile
 from raft.storage.recovery import read_note
 from raft.storage.store import Store
-from raft.wire import access, board_requests, client_codec, handshake, messages, seal, udp
+from raft.wire import access, batches, board_requests, client_codec, handshake, messages, seal, udp
 
 LEARNER, OUT = "learner", "out"  # what a node without a vote, and a removed one, call their roles
 CLIENT = "client"  # the same of a client board
@@ -63,6 +63,7 @@ __all__ = [
     "StoreError",
     "access",
     "admin",
+    "batches",
     "board_problems",
     "board_requests",
     "capacity",

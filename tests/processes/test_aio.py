@@ -66,6 +66,7 @@ def test_each_write_counts_once_when_the_leader_is_killed_with_64_in_flight(
                 while min(acknowledged) <= BEFORE:
                     await asyncio.sleep(0.001)
                 assert client._turns._going == IN_FLIGHT
+                assert client.leader in client._asks._batcher._takers
                 processes.kill(client.leader)
                 is_killed.set()
 

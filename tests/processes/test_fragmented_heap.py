@@ -4,7 +4,7 @@ import pytest
 
 from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON
-from raft.node.server.service import MAX_REQUEST
+from raft.wire.messages import MAX_REQUEST
 from tests.support.processes.clusters import INTERPRETERS, free_cluster
 from tests.support.processes.life import QUICK, Life, environment_of
 

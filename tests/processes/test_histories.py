@@ -13,7 +13,7 @@ import pytest
 from tests.cluster import history
 from tests.cluster.history import CAS, GET, Operation
 from tests.cluster.recording import READINGS, SHARES
-from tests.cluster.workers import CHILDREN, THREADS
+from tests.cluster.workers import CHILDREN, TASKS, THREADS
 from tests.processes import histories
 from tests.processes.histories import Run, keep, record, verdict
 from tests.support.processes.faulty_process import FaultyProcesses
@@ -58,7 +58,7 @@ def test_what_clients_record_under_faults_is_linearizable(run: Run) -> None:
     for how in READINGS:
         assert run.operations[f"reads by {how}"] > 0, run.operations
     writers = {o.client for o in run.history if o.kind != GET and not o.is_open}
-    assert writers >= {*THREADS, *CHILDREN}
+    assert writers >= {*THREADS, *TASKS, *CHILDREN}
 
 
 def test_a_seeded_stale_read_in_a_recorded_history_is_rejected(run: Run) -> None:

@@ -3,13 +3,12 @@
 from raft import interpreter, version
 from raft.consensus.constants import ELECTION_MS, HEARTBEAT_MS
 from raft.consensus.raft import Raft
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_ms
+from raft.interpreter import HAS_PSRAM, IS_CPYTHON, SMALL_HEAP, ticks_ms
 from raft.limits import SMALL_STATE_KB, STATE_KB, WATCH_KB
 from raft.loader import BEFORE_FOUNDING, end_stage
 from raft.node.capacity.capacities import Capacities
 from raft.node.events import Events
 from raft.node.report.reporter import Reporter
-from raft.node.server.service import Service
 from raft.state.blobs import Blobs
 from raft.state.kv import KeyValue
 from raft.state.machines import Machines
@@ -23,6 +22,11 @@ from raft.wire.handshake import Greeter
 from raft.wire.messages import Codec, Message
 from raft.wire.seal import Seal
 from raft.wire.udp import ANY, BROADCAST, LOOPBACK, Endpoint, loopback_of, resolve
+
+if IS_CPYTHON and HAS_PSRAM:
+    from raft.node.server.batching import BatchingService as Service
+else:
+    from raft.node.server.service import Service  # type: ignore[assignment]
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -40,7 +40,7 @@ Between clients and nodes (`request` is the client's own number, given back in t
     READ     u32 request, u8 how: 0 any node that knows a leader answers, and nobody ever with an
              old state; 1 the leader alone; 2 the node that is asked, from its own copy. Then the
              query (`machines.py`, `kv.py`). The answer to 2 begins with u32: the copy's age in
-             ms, 2^30 - 1 if that isn't known
+             ms, 2^30 - 1 if that isn't known. With 3, further requests follow (`batches.py`)
     STATUS   u32 request; for a later page, u24 cursor (`pages.py`)
     WATCH    u32 request, question (`watchers.py`)
     ADMIN    u32 request, order (`admin.py`)
@@ -94,6 +94,7 @@ from raft.wire.cipher import BLOCK_BYTES, hide, reveal
 from raft.wire.seal import SEAL_BYTES, TAG_BYTES, number
 
 MAX_DATAGRAM = 1400  # bytes; lwIP never delivers a fragmented one (over 1,472)
+MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
 BUFFER_BYTES = DATAGRAM_BUFFER_BYTES
 _first = [bytearray(BUFFER_BYTES)]  # made now: a small heap has no such piece once all is loaded
 HEADER_BYTES = 8

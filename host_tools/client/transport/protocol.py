@@ -21,6 +21,7 @@ from host_tools.client.finding.resolver import Names
 from host_tools.client.reports.membership import Known, Membership
 from host_tools.client.reports.status import parsed
 from host_tools.client.transport.backoff import MAX_STATUS_WAIT_S, UNMEASURED_S, RoundTrips, Search
+from host_tools.client.transport.batcher import Batcher
 from host_tools.client.transport.pending import (
     HOPELESS,
     NO_EFFECT,
@@ -43,7 +44,7 @@ from host_tools.config import cluster as cluster_file
 from host_tools.config import keys, secrets_file
 from host_tools.config.cluster import AUTO, Member
 from host_tools.config.secrets_file import SecretsError
-from host_tools.raftlib import access, client_codec, draw, messages
+from host_tools.raftlib import access, batches, client_codec, draw, messages
 
 LOOK_UP_S = 5.0  # for all names at the beginning, and between two look-ups of those that are silent
 SILENT_S = 1.0  # a node that has replied within this time is taken to be slow, not to have moved
@@ -107,6 +108,7 @@ class Exchange:
         self._turn = self._randint(0, 255)  # of the nodes to be asked who leads
         self._hint = 0  # who leads, as was said last: it may have yet to be found
         self._is_open = False
+        self._batcher: Batcher | None = None
         # Where nodes listen to clients
         self._addresses: dict[int, tuple[str, int]] = {}
         self._named: dict[int, tuple[str, int]] = {}  # whose host is a name
@@ -152,6 +154,10 @@ class Exchange:
         self._finder = Finder(self._caller, own, self.cluster.broadcast, self.hints)
         self._finder.ports = self._ports
         self._is_open = True
+
+    def use_batches(self, call_soon: Callable[[Callable[[], None]], object]) -> None:
+        """Let requests that are under way together share datagrams. call_soon: the event loop's."""
+        self._batcher = Batcher(self._send_batch, call_soon)
 
     def close(self) -> None:
         """For all that is asked, its time is over."""
@@ -233,6 +239,8 @@ class Exchange:
             return
         node, number, status, hint, result = reply
         if status == messages.STALE:
+            if result and self._batcher:
+                self._batcher.on_restart(node)
             if self._finder.hear(reply, self.now()):
                 self._addresses[node] = sender
                 self.hints.found(node, sender[0])
@@ -248,8 +256,13 @@ class Exchange:
             self._heard[node] = self._seen[node] = self.now()
             if node == self.leader:
                 self._take_pace(int.from_bytes(data[6:8], "little") >> messages.PACE_SHIFT)
-            if number in self._numbers:
-                self._numbers[number].hear(self, node, number, status, hint, result)
+            replies = [(number, status, result)]
+            if number == batches.BATCH_NUMBER and self._batcher:
+                self._batcher.on_reply(node, status)
+                replies = batches.parts_in(result) if status == messages.OK else []
+            for number, status, result in replies:
+                if number in self._numbers:
+                    self._numbers[number].hear(self, node, number, status, hint, result)
 
     def _take_pace(self, pace: int) -> None:
         """With jitter, or the clients of one batch would all come back at the same time."""
@@ -276,12 +289,10 @@ class Exchange:
         if node not in self._addresses:
             return  # it has yet to be found
         question.is_new_to.add(node)
-        known = self._caller.knows(node)
-        unanswered = known.unanswered
-        self._send_copy(node, question)
-        if not is_again and len(self._questions) > 1:
-            # Or else it tries another credential, where an answer isn't due yet to any of many.
-            known.unanswered = unanswered
+        if is_again or len(self._questions) <= 1:
+            self._send_copy(node, question)
+        elif not (self._batcher and self._batcher.add(node, question, self.now())):
+            self._send_uncounted(node, question)
 
     def tell(self, question: Question, is_over: bool) -> None:
         """There is news of it."""
@@ -416,6 +427,19 @@ class Exchange:
             question.is_new_to.remove(node)
             question.challenged(self, node)
             self._send_copy(node, question)
+
+    def _send_batch(self, node: int, payload: bytes) -> None:
+        if self._is_open:
+            batch = Question(messages.READ, payload)
+            batch.number = batches.BATCH_NUMBER
+            self._send_uncounted(node, batch)
+
+    def _send_uncounted(self, node: int, question: Question) -> None:
+        """Concurrent first copies don't count as unanswered: that would switch credentials."""
+        known = self._caller.knows(node)
+        unanswered = known.unanswered
+        self._send_copy(node, question)
+        known.unanswered = unanswered
 
     def _send_copy(self, node: int, question: Question) -> None:
         n = self._caller.request(node, question.kind, question.number, question.payload)

@@ -15,7 +15,6 @@ from hypothesis import strategies as st
 
 from raft import requests as encode
 from raft.consensus.constants import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER
-from raft.node.server.service import MAX_REQUEST
 from raft.state import sessions
 from raft.wire.access import ADMIN as ADMIN_ROLE
 from raft.wire.access import OWNER, TRAILER_BYTES, credential
@@ -27,6 +26,7 @@ from raft.wire.messages import (
     DOUBT_REJECT,
     MAX_NUMBER,
     MAX_PIECE,
+    MAX_REQUEST,
     MEMBERS,
     PEER_BYTES,
     PIECE_HEADER_BYTES,

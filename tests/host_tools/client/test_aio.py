@@ -306,3 +306,18 @@ def test_calls_under_way_end_with_the_client(tmp_path: Path) -> None:
     file = tmp_path / "cluster.toml"
     with fake_cluster(file, leads(1)) as cluster:
         asyncio.run(main())
+
+
+def test_a_lone_request_leaves_before_the_loop_has_another_turn(tmp_path: Path) -> None:
+    async def work(client: AsyncClient, cluster: FakeCluster) -> None:
+        await client.put("first", b"")
+        client._asks._batcher.on_reply(1, messages.OK)  # as if the leader took batches
+        call = client.put("lone", b"")
+
+        call.send(None)  # up to its first wait
+
+        cluster.answer_all()
+        assert b"lone" in cluster.commands()[-1].payload
+        call.close()
+
+    asking(tmp_path, LONG_S, work, leads(1))

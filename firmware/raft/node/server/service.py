@@ -41,7 +41,6 @@ CROWD = 4  # datagrams in a row: then one that is missing was lost by a full soc
 PACE_STEP = 2  # by which the pace rises for each such loss, or BUSY; each tick lowers it by one
 MAX_BACKLOG = 16  # datagrams in a row, after which `unfinished` goes on although more wait
 UPDATE = b"\6"  # how an admin request starts that isn't for admin.py
-MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
 # Of a request that a node sends for its app (app/data/opening.py). Other clients start at random.
 NODES_REQUEST = 1
 # MemoryErrors in a row that end the node. A read that fails leaves its datagram in the socket, so a
@@ -116,7 +115,7 @@ class Service:
     def _receive_one(self) -> bool:
         """Whether another one may follow in this step."""
         may_read = self._backlog < MAX_BACKLOG or not self.unfinished
-        datagram = may_read and self.endpoint.receive_from(MAX_REQUEST)
+        datagram = may_read and self.endpoint.receive_from(messages.MAX_REQUEST)
         if not datagram:
             self._backlog = 0
             return self._go_on() if self.unfinished else False
