@@ -336,7 +336,7 @@ def _for_boards(
     if named:
         listed = ", ".join(dict.fromkeys(named))
         click.echo(f"If a board is one of {listed}, set its `board` in the file to that.")
-    if described.link == WIFI:
+    if described.link == WIFI and len(described.nodes) > 1:
         click.echo('With link = "both" in the file, the cluster goes on when its router fails.')
     click.echo(f"{wrote}. Then")
     if any(board.needs_flashing for board in answered):
