@@ -135,7 +135,7 @@ def test_deploy_refuses_more_new_jobs_than_a_full_store_takes(cluster, tmp_path)
         jobs = f'for n in range({count}):\n    node.schedule(f"job{{n}}", every_s=60)(job)\n'
         app = tmp_path / "jobs.py"
         app.write_text(JOB.format(name="pump").replace("node.run()", f"{jobs}node.run()"))
-        return new_jobs.errors(nodes.cluster, [describe(app, {}, 1)])
+        return new_jobs.errors(nodes.client, nodes.cluster, [describe(app, {}, 1)])
 
     with cluster(1, state_kb=2) as nodes:
         nodes.run(1)

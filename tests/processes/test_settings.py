@@ -99,7 +99,7 @@ def test_imports_are_checked_and_a_misfit_is_reported(rig, tmp_path):
 
     rig.client.put("settings/seconds", "500")
     (app := tmp_path / "new.py").write_text(HEAD + APP.replace("600", "60").replace("True", "None"))
-    (error,) = deployment.errors(rig.cluster, [describe(app, {}, 1)])
+    (error,) = deployment.errors(rig.client, [describe(app, {}, 1)])
     assert "is 500, but the new app needs a whole number from 1 to 60 s" in error
 
     store_unchecked(rig, b"settings/seconds", b"05")

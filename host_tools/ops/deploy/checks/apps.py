@@ -6,7 +6,7 @@ from dataclasses import replace
 from itertools import permutations
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from host_tools.client import Refused
+from host_tools.client import Client, ClusterError, Refused
 from host_tools.config.boards import MACHINE_CODES
 from host_tools.config.cluster import AUTO, Cluster, Member
 from host_tools.config.target import Target
@@ -16,6 +16,7 @@ from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.checks import hazards, key_warnings, new_jobs, unreadable
 from host_tools.ops.deploy.checks import settings as stored_settings
+from host_tools.ops.membership import quorum
 from host_tools.ops.memory import board_plan, memory_advice
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import app_warnings, timing, tls
@@ -184,11 +185,19 @@ def try_out(described: Cluster, dry_run: DryRun, force: bool) -> tuple[Cluster, 
 
 
 def refuse_for_the_store(described: Cluster) -> None:
-    """Raises Refused if the new apps couldn't read a stored value, or store their jobs' keys."""
-    with suppress(BuildError):  # that node's job reports it
+    """Raises Refused if the new apps couldn't read a stored value, or store their jobs' keys.
+
+    A cluster that doesn't answer is no obstacle, and is waited for only once.
+    """
+    errors: list[str] = []
+    # That node's job reports a BuildError.
+    with suppress(BuildError, ClusterError, FileError, OSError):
         apps = _apps(described).values()
-        if errors := stored_settings.errors(described, apps) + new_jobs.errors(described, apps):
-            raise Refused("\n".join(errors))
+        with Client(described.path, quorum.ASK_S) as client:
+            errors += stored_settings.errors(client, apps)
+            errors += new_jobs.errors(client, described, apps)
+    if errors:
+        raise Refused("\n".join(errors))
 
 
 def tidy_settings(described: Cluster, deployed: list[int]) -> None:

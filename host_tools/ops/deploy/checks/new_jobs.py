@@ -1,18 +1,15 @@
 """Whether the store has room for the keys of jobs that the cluster doesn't have yet.
 
 Those keys may go JOB_BYTES beyond the capacity (firmware/raft/state/kv.py), so this refuses only
-several new jobs in a store that is nearly full. A cluster that doesn't answer is no obstacle.
+several new jobs in a store that is nearly full.
 """
 
 from collections.abc import Collection
-from contextlib import suppress
 from dataclasses import replace
 
-from host_tools.client import Client, ClusterError
+from host_tools.client import Client
 from host_tools.client.reports.overview import Usage, usage_of
 from host_tools.config.cluster import Cluster
-from host_tools.config.tomlfile import FileError
-from host_tools.ops.membership import quorum
 from host_tools.ops.memory import capacity
 from host_tools.raftlib import hold_format, kv
 from host_tools.text import size
@@ -20,20 +17,19 @@ from host_tools.toolchain.analysis.description import Call, Description
 from host_tools.toolchain.memory import records
 
 
-def errors(described: Cluster, apps: Collection[Description]) -> list[str]:
-    """At most one, which says how much to delete."""
+def errors(client: Client, described: Cluster, apps: Collection[Description]) -> list[str]:
+    """At most one, which says how much to delete. Raises ClusterError."""
     if not any(app.node_calls("exclusive", "schedule") for app in apps):
         return []
-    with suppress(ClusterError, FileError, OSError), Client(described.path, quorum.ASK_S) as client:
-        keys = missing_keys(client, apps)
-        if keys.ram and (usage := usage_of(client.statuses([client.leader]))):
-            rooms = [capacity.planned(described, node) for node in described.nodes.values()]
-            ram, total = min(r.bytes for r in rooms), min(r.bytes + r.flash for r in rooms)
-            if lacking := lacking_bytes(replace(usage, ram=ram, flash=total - ram), keys):
-                return [
-                    f"the store lacks {size(lacking)} for the records of the new jobs: delete "
-                    "some keys (`raftctl keys`)"
-                ]
+    keys = missing_keys(client, apps)
+    if keys.ram and (usage := usage_of(client.statuses([client.leader]))):
+        rooms = [capacity.planned(described, node) for node in described.nodes.values()]
+        ram, total = min(r.bytes for r in rooms), min(r.bytes + r.flash for r in rooms)
+        if lacking := lacking_bytes(replace(usage, ram=ram, flash=total - ram), keys):
+            return [
+                f"the store lacks {size(lacking)} for the records of the new jobs: delete "
+                "some keys (`raftctl keys`)"
+            ]
     return []
 
 

@@ -1,4 +1,4 @@
-"""What a deployment means for declared settings. A cluster that doesn't answer is no obstacle."""
+"""What a deployment means for declared settings."""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -15,23 +15,18 @@ from host_tools.toolchain.analysis.description import COMPUTED, Description
 SHOWN_BYTES = 40  # of a value
 
 
-def errors(described: Cluster, apps: Iterable[Description]) -> list[str]:
-    """One for each stored value that the new apps won't be able to read."""
+def errors(client: Client, apps: Iterable[Description]) -> Iterator[str]:
+    """One for each stored value that the new apps won't be able to read. Raises ClusterError."""
     declared = {repr(row): settings.Declaration(row, ()) for app in apps for row in _rows(app)}
-    if not declared:
-        return []
-    found = []
-    with suppress(ClusterError, FileError, OSError), Client(described.path, quorum.ASK_S) as client:
-        for one in declared.values():
-            stored = client.get(one.key)
-            if stored is not None and one.value_of(stored) is None:
-                key = one.key.decode()
-                found.append(
-                    f"{key} is {shown(stored[:SHOWN_BYTES])}, but the new app needs {one.allowed}, "
-                    f"and would fail: first run `raftctl put {key} VALUE`, or `raftctl delete "
-                    f"{key}` for the default"
-                )
-    return found
+    for one in declared.values():
+        stored = client.get(one.key)
+        if stored is not None and one.value_of(stored) is None:
+            key = one.key.decode()
+            yield (
+                f"{key} is {shown(stored[:SHOWN_BYTES])}, but the new app needs {one.allowed}, "
+                f"and would fail: first run `raftctl put {key} VALUE`, or `raftctl delete "
+                f"{key}` for the default"
+            )
 
 
 def _rows(app: Description) -> Iterator[tuple[object, ...]]:
