@@ -14,7 +14,8 @@ client. Never edit an image or make it again. Its folders:
 - joining/, only in 0.6.0: logs and NVS of three simulated boards. The third has joined the
   founding, but has no entry yet.
 - loads/, since 0.9.0: a project with the log and NVS of a simulated board. Two overruns have
-  stopped one job, and another has got its proof back.
+  stopped one job, and another has got its proof back. Since 0.10.0 a third had its first overrun
+  over an hour ago.
 
 Each log in the first four has the values of contents.py, two locks, a counter, a key that expires
 and a client's session, once in its snapshot and once in the entries after it. seen.json has what

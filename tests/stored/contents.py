@@ -64,7 +64,7 @@ with open("raft.key") as file:
 node.run()
 """
 
-OVERRUN, REPAIRED = 25, 27  # pins
+OVERRUN, FIRST_OVERRUN, REPAIRED = 25, 26, 27  # pins
 LOADS_APP = """
 pump = node.output(25, lock="fill", max_on_s=5)
 mister = node.output(27, lock="mist", proof=lambda: mister.value() and numbers[-1] > 1)
@@ -79,5 +79,15 @@ async def fill(number):
 async def mist(number):
     numbers.append(number)
     mister.on()
+    await asyncio.Event().wait()
+
+valve = node.output(26, lock="drip", max_on_s=5)
+stuck = node.setting("stuck", True)
+
+@node.exclusive("drip")
+async def drip(number):
+    while not stuck.value:
+        await asyncio.sleep(1)
+    valve.on()
     await asyncio.Event().wait()
 """

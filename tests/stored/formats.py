@@ -34,6 +34,7 @@ FORMATS = {
     "history 1": span("0.4.0"),
     "holds 1": span("0.5.0"),
     "holds 2": span("0.9.0"),
+    "holds 3": span("0.10.0"),
     "last run 1": ("0.5.0",),
     "last run 2": span("0.6.0"),
     "time on 1": span("0.6.0"),

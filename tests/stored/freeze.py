@@ -23,6 +23,7 @@ from tests.boards.several_boards import PASSWORD
 from tests.stored.contents import (
     APP,
     COUNT,
+    FIRST_OVERRUN,
     LIBRARY_SCRIPT,
     LOADS_APP,
     OWNER,
@@ -199,7 +200,9 @@ def freeze_boards(folder, port):
 
 def freeze_loads(folder):
     with Project(projects.make(folder, LOADS_APP, 1), check=False) as project:
-        project.run(minutes=5)
+        project.wait_for(lambda: project.driving(FIRST_OVERRUN))
+        project.set("settings/stuck", False)
+        project.run(minutes=65)
         board = project._simulation.boards[1]
         (folder / "1.flash").write_bytes(board.flash.data)
         (folder / "1.json").write_text(json.dumps(board.nvs, default=lambda blob: blob.hex()))

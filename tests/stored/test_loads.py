@@ -5,8 +5,9 @@ import json
 import pytest
 
 from host_tools.ops.backup.internal_keys import is_internal
+from host_tools.raftlib import overruns
 from host_tools.testing import Project
-from tests.stored.contents import OVERRUN, REPAIRED
+from tests.stored.contents import FIRST_OVERRUN, OVERRUN, REPAIRED
 from tests.stored.formats import opens
 from tests.stored.images import nvs_in, unpack
 
@@ -34,6 +35,17 @@ def test_a_job_that_overruns_have_stopped_waits_for_its_owner(project):
     project._client.unpause_job("fill")
 
     project.wait_for(lambda: project._observer.periods(OVERRUN, 1))
+
+
+@opens("holds 3")
+def test_a_first_overrun_keeps_its_hours_and_a_second_stops_the_job(project):
+    assert overruns.counting_h(project.get("_hold/drip")) == overruns.WEEK_H - 1
+
+    project.set("settings/stuck", True)
+    project.run(minutes=3)
+
+    assert len(project._observer.periods(FIRST_OVERRUN, 1)) == 1
+    assert overruns.stopping_pin(project.get("_hold/drip")[overruns.OWNER_S]) == FIRST_OVERRUN
 
 
 @opens("repair 1")
