@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from host_tools.raftlib import messages
 from tests.product.test_outcomes import cluster, lead, roll_back, start
 
 pytestmark = pytest.mark.slow
@@ -65,6 +66,26 @@ def test_batches_are_used_only_while_a_leader_takes_them_and_survive_losses(rele
         lead(site, 1)
         assert counting.replies_per_call() < 0.6
         counting.stop()
+
+
+def test_a_refused_batch_is_repeated_without_a_timeout():
+    with cluster(False) as site:
+        computer, gate = site.simulation.computer(), site.boards[1].node.gate
+        site.simulation.network.doubled = 0
+
+        async def read_after_new_challenge():
+            async with computer.async_client() as client:
+                for _ in range(3):
+                    await asyncio.gather(*(client.get("a") for _ in range(4)))
+                client._asks.round_trips[messages.READ].wait_s = 0.5
+                gate.evict_channels()
+                began = site.simulation.now
+                await asyncio.gather(*(client.get("a") for _ in range(4)))
+                return site.simulation.now - began
+
+        task = computer.start(read_after_new_challenge())
+        site.until(task.done)
+        assert task.result() < 250
 
 
 def test_a_board_gets_no_batches():

@@ -55,10 +55,12 @@ class Batcher:
             self._takers.discard(node)
             self._probe_at[node] = math.inf
 
-    def on_restart(self, node: int) -> None:
-        """The node may run another version now."""
+    def on_new_challenge(self, node: int) -> bool:
+        """The node may have restarted with another version. Returns whether it took batches."""
+        has_taken = node in self._takers
         self._takers.discard(node)
         self._probe_at.pop(node, None)
+        return has_taken
 
     def _flush(self) -> None:
         while self._parts:

@@ -239,8 +239,12 @@ class Exchange:
             return
         node, number, status, hint, result = reply
         if status == messages.STALE:
-            if result and self._batcher:
-                self._batcher.on_restart(node)
+            if result and self._batcher and self._batcher.on_new_challenge(node):
+                # Its batches were refused too, or may have been. So these copies count.
+                for question in self._questions:
+                    if question.number != number:
+                        question.trust()
+                self.wake_at = 0.0
             if self._finder.hear(reply, self.now()):
                 self._addresses[node] = sender
                 self.hints.found(node, sender[0])
@@ -291,8 +295,17 @@ class Exchange:
         question.is_new_to.add(node)
         if is_again or len(self._questions) <= 1:
             self._send_copy(node, question)
-        elif not (self._batcher and self._batcher.add(node, question, self.now())):
+        elif not self._joins_batch(node, question):
             self._send_uncounted(node, question)
+
+    def _joins_batch(self, node: int, question: Question) -> bool:
+        """The only read or write under way never does, whatever else waits, such as a watch."""
+        if not self._batcher:
+            return False
+        for other in reversed(self._questions):  # Calls that wait for their turn are the older.
+            if other is not question and other.kind in batches.PART_KINDS:
+                return self._batcher.add(node, question, self.now())
+        return False
 
     def tell(self, question: Question, is_over: bool) -> None:
         """There is news of it."""

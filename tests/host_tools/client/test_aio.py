@@ -312,6 +312,8 @@ def test_a_lone_request_leaves_before_the_loop_has_another_turn(tmp_path: Path) 
     async def work(client: AsyncClient, cluster: FakeCluster) -> None:
         await client.put("first", b"")
         client._asks._batcher.on_reply(1, messages.OK)  # as if the leader took batches
+        watching = asyncio.ensure_future(anext(client.watch()))
+        await until(client._asks.under_way)
         call = client.put("lone", b"")
 
         call.send(None)  # up to its first wait
@@ -319,5 +321,10 @@ def test_a_lone_request_leaves_before_the_loop_has_another_turn(tmp_path: Path) 
         cluster.answer_all()
         assert b"lone" in cluster.commands()[-1].payload
         call.close()
+        watching.cancel()
+        await asyncio.wait([watching])
 
-    asking(tmp_path, LONG_S, work, leads(1))
+    def spoil(request: Request, reply: Reply) -> list[Reply | bytes]:
+        return [] if request.kind == messages.WATCH else [reply]
+
+    asking(tmp_path, LONG_S, work, leads(1, spoil))
