@@ -19,7 +19,7 @@ from typing import Any
 import click
 
 from host_tools import compat, garbage
-from host_tools.cli import make_advice
+from host_tools.cli import make_advice, waiting
 from host_tools.cli.examples import epilog
 
 # Section of the help, command -> its module in commands/
@@ -98,7 +98,12 @@ class Commands(click.Group):
         compat.prepare_streams()
         # On Windows, click would expand *, ~ and %NAME% in keys and values, even quoted ones.
         options.setdefault("windows_expand_args", False)
-        with make_advice.spelling(sys.argv[1:]), _exiting_at_sigterm(), garbage.collected_seldom():
+        with (
+            waiting.shown(sys.argv[1:]),
+            make_advice.spelling(sys.argv[1:]),
+            _exiting_at_sigterm(),
+            garbage.collected_seldom(),
+        ):
             return super().main(*args, **options)
 
     def list_commands(self, ctx: click.Context) -> list[str]:

@@ -1,11 +1,13 @@
 """What spares a person the wait for a link, and what shows while a long command runs."""
 
+import io
 import sys
+import threading
 
 import pytest
 from click.testing import CliRunner
 
-from host_tools.cli import main
+from host_tools.cli import main, waiting
 from host_tools.cli.commands import init
 from host_tools.config import cluster
 from host_tools.device import ports
@@ -14,6 +16,7 @@ from host_tools.ops.deploy.checks import apps
 from host_tools.toolchain import building
 from host_tools.toolchain.firmware import linked_firmware
 from tests.boards import one_board
+from tests.support.processes.clusters import free_cluster
 from tests.support.processes.terminals import on_terminal
 from tests.support.project import starter_edits
 
@@ -59,3 +62,31 @@ def test_a_terminal_shows_progress_before_any_result(tmp_path, command, step):
 
     with on_terminal([*raftctl, *command.split()], folder=tmp_path) as (shown, _):
         shown.until(step)
+
+
+@pytest.mark.slow
+def test_a_silent_command_shows_that_it_works_and_then_erases_that(tmp_path):
+    free_cluster(tmp_path / "cluster.toml", 3)
+    command = sys.executable, "-m", "host_tools.cli", "get", "lamp", "--timeout", "4"
+
+    with on_terminal(command, folder=tmp_path) as (shown, _):
+        shown.until("no node has answered")
+
+    assert "still working" in shown.text and " s)\r\x1b[KError: " in shown.text
+
+
+@pytest.mark.parametrize(
+    ("last", "has_note"), [("Wi-Fi name: ", False), ("done\n", True), ("\r\x1b[2K\x1b[?25h", True)]
+)
+def test_the_note_never_breaks_into_a_line(monkeypatch, last, has_note):
+    monkeypatch.setattr(waiting, "QUIET_S", 0)
+    terminal, ended = io.StringIO(), threading.Event()
+    polls = iter([False, True])
+    monkeypatch.setattr(ended, "wait", lambda seconds: next(polls))
+    note = waiting.Note(terminal)
+    note.write_to(terminal, "bar")
+    note.write_to(terminal, last)
+
+    note.keep_showing(ended)
+
+    assert ("still working" in terminal.getvalue()) == has_note
