@@ -23,7 +23,7 @@ from raft.node.server.service import Service  # noqa: F401
 from raft.node import wiring, housekeeping  # noqa: F401
 
 # isort: on
-from raft.interpreter import HAS_PSRAM, IS_CPYTHON, SMALL_HEAP, ticks_diff, ticks_ms
+from raft.interpreter import IS_CPYTHON, SMALL_HEAP, ticks_diff, ticks_ms
 from raft.limits import APPLY_BYTES
 from raft.node.lifecycle import Lifecycle
 from raft.node.pacing import AWAKE_TURNS
@@ -191,7 +191,7 @@ class Node(Lifecycle):
             else:
                 if self.applied < core.commit:
                     self._apply()  # Clients get their replies before peers get the commit index.
-                    if IS_CPYTHON and HAS_PSRAM:
+                    if IS_CPYTHON:
                         self.service.send_replies()
                 if ready.early:
                     self._send(ready.early)
@@ -259,7 +259,7 @@ class Node(Lifecycle):
             self.service.answer_reads()
         if self.service.watching:
             self.service.watching.look()
-        if IS_CPYTHON and HAS_PSRAM:
+        if IS_CPYTHON:
             self.service.send_replies()
 
     def _apply(self):

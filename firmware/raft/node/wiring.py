@@ -23,10 +23,10 @@ from raft.wire.messages import Codec, Message
 from raft.wire.seal import Seal
 from raft.wire.udp import ANY, BROADCAST, LOOPBACK, Endpoint, loopback_of, resolve
 
-if IS_CPYTHON and HAS_PSRAM:
-    from raft.node.server.batching import BatchingService as Service
+if not (IS_CPYTHON and HAS_PSRAM):
+    from raft.node.server.service import Service
 else:
-    from raft.node.server.service import Service  # type: ignore[assignment]
+    from raft.node.server.batching import BatchingService as Service  # type: ignore[assignment]
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

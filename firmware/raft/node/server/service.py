@@ -550,6 +550,9 @@ class Service:
         n = self._gate.reply(request.guest, number, status, leader, result, pace)
         self.endpoint.send(self._gate.frame(n), request.sender)
 
+    def send_replies(self) -> None:
+        """Send the replies that were collected. Only batching.py collects any."""
+
 
 def _is_full(waiting: "list[Request]", payload: "Buffer") -> bool:
     """Whether the queue has no room for one more request with that payload."""
