@@ -49,7 +49,10 @@ def test_the_seeds_together_reach_every_situation():
 def test_every_bound_of_the_firmware_is_an_invariant_or_belongs_to_the_heap():
     checked = {*bounds.AFTER_A_STEP, *bounds.AT_A_CALL, *bounds.OF_THE_STORE, *bounds.OF_THE_HEAP}
 
-    assert {name for name in vars(limits) if name.isupper()} - {"SMALL_HEAP"} == checked
+    assert {name for name in vars(limits) if name.isupper()} - {
+        "SMALL_HEAP",
+        "IS_CPYTHON",
+    } == checked
 
 
 @pytest.mark.slow
