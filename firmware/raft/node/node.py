@@ -134,9 +134,9 @@ class Node(Lifecycle):
         return self.store.blobs.is_borrowed or self.core.log.chunks
 
     def _can_answer_client(self) -> object:
-        """A follower reads on after a commit, so that the appends that wait share one write."""
-        core = self.core
-        has_answer = core.leading and self.applied < core.commit or core.outbox.reads
+        if IS_CPYTHON and not self.core.leading:
+            return False  # A follower reads on, so that the appends that wait share one write.
+        has_answer = self.applied < self.core.commit or self.core.outbox.reads
         return has_answer and self.endpoint.is_empty()
 
     def _has_drained_socket(self) -> bool:
