@@ -189,6 +189,7 @@ def freeze_boards(folder, port):
             restart(folder, boards[0])
             sessions = fill(folder, client)
             wait_for_records(client)
+            until(lambda: job(folder, "water")["done_s"] > 60)  # as test_logs.py needs it
             raftctl(folder, "export", "--output", "export.json")
             wait_for_checkpoints(client, boards)
             jobs = {name: job(folder, name) for name in ("feed", "water")}
