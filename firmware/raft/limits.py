@@ -5,7 +5,7 @@ code as constants, and a test compares architecture.md with them. A leader with 
 applies the bounds named SMALL_ while any member has a small one (capacity/admission.py).
 """
 
-from raft.interpreter import IS_CPYTHON, SMALL_HEAP
+from raft.interpreter import SMALL_HEAP
 
 # Keys and values
 
@@ -19,9 +19,9 @@ EXPIRY_BATCH = 4 if SMALL_HEAP else 64  # deletions that a leader proposes at a 
 
 # For datagrams: two appends, or three chunks of a snapshot
 DATAGRAM_BUFFER_BYTES = 1800 if SMALL_HEAP else 2800
-# For the flash: a sector's header and one record. A computer writes up to a sector at a time, since
-# each write waits for its disk.
-FLASH_BUFFER_BYTES = 1280 if SMALL_HEAP else 4096 if IS_CPYTHON else 1536
+# For the flash: a sector's header and one record, or a whole sector, since on a computer each write
+# waits for the disk
+FLASH_BUFFER_BYTES = 1280 if SMALL_HEAP else 4096
 
 # The log
 

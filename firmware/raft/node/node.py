@@ -23,7 +23,7 @@ from raft.node.server.service import Service  # noqa: F401
 from raft.node import wiring, housekeeping  # noqa: F401
 
 # isort: on
-from raft.interpreter import IS_CPYTHON, SMALL_HEAP, ticks_diff, ticks_ms
+from raft.interpreter import HAS_PSRAM, IS_CPYTHON, SMALL_HEAP, ticks_diff, ticks_ms
 from raft.limits import APPLY_BYTES
 from raft.node.lifecycle import Lifecycle
 from raft.node.pacing import AWAKE_TURNS
@@ -134,7 +134,7 @@ class Node(Lifecycle):
         return self.store.blobs.is_borrowed or self.core.log.chunks
 
     def _can_answer_client(self) -> object:
-        if IS_CPYTHON and not self.core.leading:
+        if HAS_PSRAM and not self.core.leading:
             return False  # A follower reads on, so that the appends that wait share one write.
         has_answer = self.applied < self.core.commit or self.core.outbox.reads
         return has_answer and self.endpoint.is_empty()
