@@ -10,6 +10,7 @@ from host_tools.device.messages.log_parser import parse
 from host_tools.toolchain import building
 from tests.boards import callers, deployed
 from tests.boards.apps import umqtt
+from tests.boards.board import HEAP
 from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.world import BLOCKING
@@ -28,12 +29,12 @@ def is_broken():
 class House(Greenhouse):
     """With a client that writes all the time. acknowledged: when it was answered, in s."""
 
-    def __init__(self, folder, app, files=None, **settings):
+    def __init__(self, folder, app, files=None, heap=HEAP, **settings):
         self.acknowledged = []
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(deployed, "settings_of", lambda name, _: {"name": name, **settings})
             files = (files or {}) | (umqtt.files() if "port" in settings else {})
-            super().__init__(folder, 3, files, app=app, program=BLOCKING)
+            super().__init__(folder, 3, files, heap, app=app, program=BLOCKING)
         Caller(self.world, self._count)
 
     @property

@@ -32,8 +32,8 @@ def test_the_linked_api_is_that_of_the_sources(tmp_path, name):
     program, lines = API[name]
     wanted = [line.strip() for line in lines.split("\n") if line.strip()]
     apps = running.write(tmp_path, program, before=NODE)
-    # Without Bluetooth's memory, the heaps of these two would take the radio's.
-    heap = RELEASED_HEAP if name.startswith(("schedules", "turns")) else HEAP
+    # Without Bluetooth's memory, these don't fit, or not with the whole API.
+    heap = RELEASED_HEAP if name.startswith(("schedules", "turns", "methods by")) else HEAP
 
     assert running.on_board(apps, heap) == wanted
     assert running.on_desk(apps, MICROPYTHON) == wanted

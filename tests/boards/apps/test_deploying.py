@@ -12,7 +12,6 @@ from host_tools import folders
 from host_tools.config.boards import BOARD_FILE
 from host_tools.config.free_ports import free_port
 from host_tools.device import detect
-from host_tools.ops.deploy.outcome import Heap
 from tests.boards.apps import running
 from tests.boards.apps.running import NODE, SHOWING
 from tests.boards.board import PSRAM_HEAP
@@ -79,10 +78,7 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     assert "the heap is low" in second["warnings"][0]
 
     write(desk, keep((free + RESERVE) // 500))
-    assert "Wi-Fi has 0 bytes left" in desk.refusal("deploy")
-    assert (
-        "more than the board can take from its radio" in Heap(-1, 0).failure
-    )  # where the radio still works
+    assert "more than the board can take from its radio" in desk.refusal("deploy")
 
 
 DOTS = """
@@ -181,7 +177,7 @@ def test_microdot_beside_large_texts_is_refused_without_psram_and_serves_with_it
 
     refusal = desk.refusal("deploy")
 
-    for part in "node ", "apps/lib/microdot/microdot.py ", "keys and values", "missing", "PSRAM":
+    for part in "missing", "bytes of apps/mine.py", "PSRAM":
         assert part in refusal
     assert desk.told("fs", "ls", "apps") == before
 

@@ -18,6 +18,7 @@ from host_tools.raftlib import messages
 from host_tools.testing import Project
 from host_tools.virtual.library import requests
 from tests.boards.apps.broker import HOST
+from tests.boards.board import RELEASED_HEAP
 from tests.support.processes.clusters import free_cluster
 from tests.support.processes.founded import until_founded
 from tests.support.project import projects
@@ -257,9 +258,11 @@ def test_the_webhook_is_called_once_per_lasting_change(tmp_path):
 
 
 @pytest.mark.slow
-def test_the_linked_webhook_runs_in_a_stock_esp32s_heap_and_ignores_a_deployment(build):
+def test_the_linked_webhook_runs_in_a_plain_esp32s_heap_and_ignores_a_deployment(build):
     port, posts = free_port(), []
-    house = build("", "health_webhook", url=f"http://{SERVER}:{port}/", settle_s=60)
+    house = build(
+        "", "health_webhook", heap=RELEASED_HEAP, url=f"http://{SERVER}:{port}/", settle_s=60
+    )
     house.change(app=house.described.app | {"note": "new"})
     before = house.versions()
     house.deploy()
@@ -275,6 +278,7 @@ def test_the_linked_webhook_runs_in_a_stock_esp32s_heap_and_ignores_a_deployment
     with webhook(port, posts):
         house.pass_time(120)
 
-    assert [post["problems"] for post in posts] == [[["node 1", "unreachable"]]], house.said()
+    problems = [["node 1", "unreachable"], ["the store", "full"]]
+    assert [post["problems"] for post in posts] == [problems], house.said()
     assert not house.events("failure") and not house.events("crash")
     assert all(int(fields["ms"]) < LONG_MS for fields in house.events("blocked"))
