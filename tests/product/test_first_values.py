@@ -234,6 +234,17 @@ def test_a_client_has_a_dict_before_its_app_opens_it(tmp_path: Path, opener: str
         assert not said(project, 11, "NotCommitted")
 
 
+def test_a_client_does_not_cache_a_dict_that_only_the_nodes_open(tmp_path: Path) -> None:
+    program = "if node.id != 11:\n    history = node.dict('history')\nnode.task(watch)" + RUN
+    with project_with(tmp_path, program, "esp32_psram", has_client=True) as project:
+        for number in range(10):  # more than its cache takes
+            project.set(f"history/{number}", "x" * 1000)
+        project.set("settings/target", 5)
+        project.run(5)
+
+        assert said(project, 11, "sees")[-1] == "sees 5 0 0 0"
+
+
 @pytest.mark.parametrize("id", [1, 11])
 def test_an_app_without_shared_data_does_not_wait(tmp_path: Path, id: int) -> None:
     program = "@node.task\nasync def show():\n    print('sees nothing')" + RUN
