@@ -34,6 +34,9 @@ PSRAM_LEAST = 512 * 1024  # a larger interpreter is a board with PSRAM, whose he
 # (firmware/board/memory/heap_loan.py) is taken away then.
 SURPLUS = 20480
 AREA_EXTRA = 2048  # or 13/512: what an area has beside an allocation that is larger than the heap
+# What comes to life with that allocation, such as a list's own object. A loan fills its block to the
+# byte, so with these it would seem to take the next larger one.
+BESIDE_PIECE = 128
 # MicroPython adds this table at 300 names outside its ROM, and every node has more (seen on 1.28).
 # This interpreter has other tables, and made them earlier (`know_names` in power_on.py).
 NAMES_TABLE = 2272
@@ -122,7 +125,7 @@ class Memory:
         gc.collect()
         self._looked = time.ticks_ms()
         before, self.lives = self.lives, self.used()
-        largest = (self.lives - before) * is_one_piece
+        largest = max(0, self.lives - before - BESIDE_PIECE) * is_one_piece
         self.most = max(self.most, self.lives)
         while self.lives + ROOM > self.heap and self._fitting() > AREA_EXTRA:
             more, of = AREA_SHARE

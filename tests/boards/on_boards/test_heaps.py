@@ -188,10 +188,8 @@ def test_a_c3_has_room_beside_an_app_that_fills_an_esp32(tmp_path):
         rows = [row.rsplit(None, 1) for row in desk.run("deploy", "--check").stdout.splitlines()]
         sizes = {name: int(size.replace(",", "")) for name, size in rows[1:]}
         assert sizes["heap"] - sizes.get("of that, from the radio", 0) == 128_000
-        # Virtual boards have MicroPython 1.29's radio, which can't give a C3 the whole loan.
-        not_lent = sizes["heap"] - desk.board.memory.heap
-        assert 0 < not_lent < sizes["of that, from the radio"]
-        assert 0 <= done["heap_free"] + not_lent - desk.planned_free() < PLAN_TOLERANCE
+        assert 0 <= desk.board.memory.heap - sizes["heap"] < KB  # It has got its whole loan.
+        assert 0 <= done["heap_free"] - desk.planned_free() < PLAN_TOLERANCE
         assert not done["warnings"]
         assert desk.done("deploy")["was_up"]
 
