@@ -11,6 +11,7 @@ from host_tools.device.messages.log_parser import Event, parse
 from host_tools.ops.memory.capacity import Rooms
 from host_tools.raftlib import kv
 from tests.boards import callers
+from tests.boards.board import HEAP
 from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.world import Board
@@ -22,8 +23,8 @@ ENTRY_BYTES = 32  # in the flash, of the shortest command
 
 
 class Restarting(Greenhouse):
-    def __init__(self, folder: Path) -> None:
-        super().__init__(folder, 3, {})
+    def __init__(self, folder: Path, heap: str = HEAP) -> None:
+        super().__init__(folder, 3, {}, heap)
 
     def log_entries(self, entries: int) -> None:
         """Write so many of the shortest commands."""

@@ -8,6 +8,7 @@ from host_tools.client import Client
 from host_tools.client.transport.pending import Refused
 from host_tools.config.cluster import PORT
 from tests.boards import callers
+from tests.boards.board import HEAP, RELEASED_HEAP
 from tests.boards.restarts import ENTRY_BYTES, Restarting
 
 pytestmark = pytest.mark.slow
@@ -17,12 +18,22 @@ SPARE = 120  # entries that the tests add to a log, before a snapshot is due
 SLOW_REPLAY = {"WORLD_RECORD_BYTE_US": "30"}
 
 
-@pytest.fixture(scope="module")
-def written(tmp_path_factory):
-    made = Restarting(tmp_path_factory.mktemp("restarts"))
+def with_long_logs(folder, heap):
+    made = Restarting(folder, heap)
     made.log_entries(made.fill_store() - SPARE)
     yield made
     made.end()
+
+
+@pytest.fixture(scope="module")
+def written(tmp_path_factory):
+    yield from with_long_logs(tmp_path_factory.mktemp("restarts"), HEAP)
+
+
+@pytest.fixture(scope="module")
+def polled(tmp_path_factory):
+    """As `up` installs them. Beside Bluetooth's memory and a full store, no status stays loaded."""
+    yield from with_long_logs(tmp_path_factory.mktemp("polled"), RELEASED_HEAP)
 
 
 @pytest.fixture
@@ -42,20 +53,22 @@ def follower_of(house, leader):
     return house.boards[leader.id % len(house.boards)]
 
 
-def test_polls_take_no_longer_than_two_reads_and_cause_no_election(house):
-    terms = {status["term"] for status in house.statuses().values()}
+def test_polls_take_no_longer_than_two_reads_and_cause_no_election(polled):
+    callers.take_over(polled.world)
+    terms = {status["term"] for status in polled.statuses().values()}
 
-    status_ms, read_ms = house.poll(40)  # The medians of ten differ by a quarter.
+    status_ms, read_ms = polled.poll(40)  # The medians of ten differ by a quarter.
 
     assert status_ms <= 2 * read_ms
-    assert {status["term"] for status in house.statuses().values()} == terms
+    assert {status["term"] for status in polled.statuses().values()} == terms
 
 
-def test_a_start_is_quick_and_so_is_the_replay(house):
-    board = follower_of(house, house.leader())
+def test_a_start_is_quick_and_so_is_the_replay(polled):
+    callers.take_over(polled.world)
+    board = follower_of(polled, polled.leader())
 
-    assert house.restart(board) < 5000
-    assert house.replay_rate(board) > 300
+    assert polled.restart(board) < 5000
+    assert polled.replay_rate(board) > 300
 
 
 def test_the_board_that_replays_lets_the_other_one_win(house):
