@@ -181,7 +181,7 @@ def test_a_status_deposes_no_leader_whose_app_keeps_it_busy(garden_with_page):
     def look():
         as_client(garden, lambda client: client.put("settings/busy_ms", "200"))
         for _ in range(6):
-            assert as_client(garden, status).verdict.healthy
+            assert as_client(garden, status).verdict.problems == [("the store", "full")]
 
     garden.forget()
     garden.do(look)

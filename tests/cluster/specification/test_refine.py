@@ -47,14 +47,16 @@ def test_traces_of_real_processes_are_of_the_specification(interpreter: str) -> 
 
     refinement = real.refined(events)
 
-    assert kills >= KILLS and refinement.spec.taken["Restart"] >= KILLS
-    assert refinement.spec.taken["AdvanceCommitIndex"] > 2 * real.DOWN_WRITES
+    taken = refinement.spec.taken
+    # A leader may be killed with entries that it has sent, but not yet written.
+    assert taken["Restart"] + taken["RestartWithoutTail"] >= kills >= KILLS
+    assert taken["AdvanceCommitIndex"] > 2 * real.DOWN_WRITES
 
 
 # The action that a mistake breaks, and of its guard what doesn't depend on the seed; nor does the
 # action, where one is named
 BROKEN_BY = {
-    "VoteErasedAtStepDown": ("StepDown", "votedFor' = "),
+    "VoteErasedAtStepDown": ("", "votedFor' = "),  # at a timeout, or at a leader's append
     "TwoVotesInATerm": ("HandleRequestVoteRequest", "votedFor[i] \\in {Nil, j}"),
     "PreVotesCounted": ("BecomeLeader", "votesGranted[i] \\in Quorum"),
     "HalfIsAMajority": ("BecomeLeader", "votesGranted[i] \\in Quorum"),

@@ -55,7 +55,8 @@ def test_a_program_that_never_comes_to_its_node_is_left_out_at_the_third_start(
 ) -> None:
     cluster = free_cluster(tmp_path / "cluster.toml", 1)
     settings = {**SETTINGS, "app": {"name": "never"}}
-    soon = environment_of({"board.supervision.watchdog:START_MS": 800})
+    # A start without the app has to be quicker. MicroPython takes a second to compile the sources.
+    soon = environment_of({"board.supervision.watchdog:START_MS": 5000})
 
     with Life(cluster, 1, interpreter, settings, soon) as life:
         life.until(lambda: life.process.events("leader"))
