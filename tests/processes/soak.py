@@ -311,7 +311,7 @@ def main() -> int:
     parser.add_argument("--minutes", type=float, default=10.0)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     parser.add_argument("--interpreter", default=CPYTHON)
-    parser.add_argument("--heap", default="", help="of MicroPython: such as 560k")
+    parser.add_argument("--heap", default="", help="of MicroPython: such as 1024k")
     parser.add_argument("--faults", nargs="+", choices=sorted(set(ALL_FAULTS)), help="no others")
     options = parser.parse_args()
     print(f"seed {options.seed}: {NODES} nodes, {options.interpreter}, {options.minutes:g} min")

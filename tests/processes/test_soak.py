@@ -15,7 +15,7 @@ SEED = 11
 # Where a heap has a bound it is the memory that fails, and what fails by it.
 WHAT_FAILS = {CPYTHON: FAULTS}
 MEMORY = ("memory", "memory", "function", "kill")
-HEAPS = {"micropython-i386": "620k"}  # compiling the firmware from its sources takes most of that
+HEAPS = {"micropython-i386": "1024k"}  # A local node loads all of the firmware, from its sources.
 
 
 @pytest.mark.parametrize("interpreter", INTERPRETERS)
