@@ -6,12 +6,13 @@ import json
 import pytest
 
 from host_tools.client import Client
+from tests.boards import images
 from tests.boards.board import level
 from tests.boards.tools import mpremote
 from tests.stored.checks import AGE_S, assert_whole
 from tests.stored.contents import LAMP, PAUSE_S, VALVE
 from tests.stored.formats import has, opens
-from tests.stored.images import boards_of, seen_in
+from tests.stored.images import CHIP, boards_of, seen_in
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow
@@ -49,8 +50,13 @@ def test_boards_come_up_by_cable_with_all_their_data(release, tmp_path):
     """Those of 0.5.0 are three."""
     with boards_of(release, tmp_path) as desk, Client(desk.file, PATIENCE_S) as client:
         seen = seen_in(desk.file.parent)
+        command = ["deploy", "--at-once", "--json", *desk.ports]
+        if release == "0.2.0":  # Its board keeps Bluetooth's memory, and would get too little room.
+            assert "For more room, let `raftctl up` release" in desk.run(*command).stdout
+            desk.firmware.write_bytes(images.firmware(CHIP, 0x1000, text=images.BLUETOOTH_TABLES))
+            command[:1] = "up", "--firmware", desk.firmware
 
-        rows = json.loads(desk.told("deploy", "--at-once", "--json", *desk.ports))
+        rows = json.loads(desk.told(*command))
 
         assert len(rows) == len(desk.boards)
         assert_whole(client, release, seen)

@@ -28,9 +28,10 @@ from host_tools.client.reports.status import Status, Statuses
 from host_tools.config import cluster, edit
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
-from host_tools.device import flashing
+from host_tools.device import flashing, heaps
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.workers import Workers
+from host_tools.ops import board_setup
 from host_tools.ops.deploy import order, plan, runs
 from host_tools.ops.deploy.cable import install
 from host_tools.ops.deploy.cable.route import CableRoute
@@ -292,8 +293,12 @@ class Rollout:
                 if capacity.shrinks(statuses, short, node, room) and may_compact:
                     self._reporter(job)("writing a snapshot", None)
                     capacity.compact(self._cluster, node)
-            except capacity.TooSmall:
+            except capacity.TooSmall as e:
                 if not self._options.force:
+                    kind = heaps.kind_of(self._cluster, job.member)
+                    release = board_setup.how_to_release(self._cluster, job.member, kind)
+                    if release and not kind.is_released:
+                        raise capacity.TooSmall(f"{e}. For more room, {release}") from e
                     raise
 
         for job in jobs:
