@@ -21,7 +21,9 @@ STARTER = (FIRMWARE.parent / "host_tools" / "starter" / "pump.py.txt").read_text
 STARTER = STARTER.replace('node.settings["pin"]', str(PIN))
 CLICK = """
 const button = [...document.querySelectorAll("button")].find((b) => b.textContent == arguments[0]);
-button?.closest("[hidden]") || button?.click();
+const isReady = !!button && !button.disabled && !button.closest("[hidden]");
+if (isReady) button.click();
+return isReady;
 """
 LENGTH = 'document.querySelector(".job select").selectedOptions[0].value = arguments[0]'
 
@@ -47,8 +49,8 @@ class Site:
         time.sleep(seconds)
 
     def click(self, text):
-        """Unless that button is hidden or disabled."""
-        self.browser.driver.execute_script(CLICK, text)
+        """Unless that button is hidden or disabled. Returns whether it was clicked."""
+        return self.browser.driver.execute_script(CLICK, text)
 
     def pause(self, seconds):
         """By the page's button, though it offers no such length."""

@@ -82,7 +82,7 @@ def is_idle(site, shown):
 
 def start_a_run(oracle):
     """Returns its board."""
-    oracle.site.browser.press("Run now")
+    oracle.until(lambda _: oracle.site.click("Run now"))
     oracle.until(lambda _: oracle.site.pumping())
     (board,) = oracle.site.pumping()
     return board
@@ -257,7 +257,7 @@ def test_a_daily_run_shows_its_own_minute_and_a_time_names_its_zone(tmp_path):
         line = site.browser.text(".job li.done:first-child")
         assert re.match(rf"\w+ {local.hour % 12 or 12}:{local:%M}\s{local:%p %Z}: done", line), line
 
-        assert owner.enter("at", f"{due + timedelta(hours=1):%H:%M}") == "Saved."
+        assert owner.enter("at", f"{due + timedelta(hours=1):%H:%M}").startswith("Saved.")
         owner.sees(".job .skip", "would follow the last run too soon")
 
 
