@@ -13,9 +13,9 @@ from host_tools import compat
 QUIET_S, POLL_S = 2.0, 0.25
 # These run until they are ended, or lend the terminal to another program.
 OPEN_ENDED = {
-    "bridge", "demo", "lock", "logs", "manual", "micropython", "monitor", "node", "repl", "view",
-    "watch",
+    "bridge", "demo", "lock", "manual", "micropython", "monitor", "node", "repl", "view", "watch",
 }  # fmt: skip
+OPEN_ARGUMENTS = {"--follow", "-f", "-"}  # With the last, a user types the input.
 CONTROL = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
@@ -76,12 +76,13 @@ class _Watched:
 def shown(arguments: Sequence[str]) -> Iterator[None]:
     """Show the note while a command with these arguments runs.
 
-    Not into a pipe, whose reader may use the terminal, nor while a user types the input (`-`). On
-    Windows, click writes to the console past these streams.
+    Not into a pipe, whose reader may use the terminal. On Windows, click writes to the console
+    past these streams.
     """
     streams = sys.stdout, sys.stderr
     has_terminal = all(stream and compat.is_terminal(stream) for stream in streams)
-    if not has_terminal or compat.IS_WINDOWS or OPEN_ENDED & {*arguments[:1]} or "-" in arguments:
+    is_open_ended = OPEN_ENDED & {*arguments[:1]} or OPEN_ARGUMENTS & {*arguments}
+    if not has_terminal or compat.IS_WINDOWS or is_open_ended:
         yield
         return
     note, ended = Note(sys.stderr), threading.Event()

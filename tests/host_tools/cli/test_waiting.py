@@ -75,6 +75,15 @@ def test_a_silent_command_shows_that_it_works_and_then_erases_that(tmp_path):
     assert "still working" in shown.text and " s)\r\x1b[KError: " in shown.text
 
 
+@pytest.mark.parametrize(("command", "has_note"), [("logs 1", True), ("logs 1 --follow", False)])
+def test_only_a_command_that_ends_by_itself_gets_the_note(monkeypatch, command, has_note):
+    monkeypatch.setattr(waiting.compat, "is_terminal", lambda stream: True)
+    before = sys.stdout
+
+    with waiting.shown(command.split()):
+        assert (sys.stdout is not before) == has_note
+
+
 @pytest.mark.parametrize(
     ("last", "has_note"), [("Wi-Fi name: ", False), ("done\n", True), ("\r\x1b[2K\x1b[?25h", True)]
 )
