@@ -34,8 +34,8 @@ PSRAM_LEAST = 512 * 1024  # a larger interpreter is a board with PSRAM, whose he
 # (firmware/board/memory/heap_loan.py) is taken away then.
 SURPLUS = 20480
 AREA_EXTRA = 2048  # or 13/512: what an area has beside an allocation that is larger than the heap
-# What comes to life with that allocation, such as a list's own object. A loan fills its block to the
-# byte, so with these it would seem to take the next larger one.
+# What comes to life with that allocation, such as a list's own object. A loan fills its block to
+# the byte, so with these it would seem to take the next larger one.
 BESIDE_PIECE = 128
 # MicroPython adds this table at 300 names outside its ROM, and every node has more (seen on 1.28).
 # This interpreter has other tables, and made them earlier (`know_names` in power_on.py).
