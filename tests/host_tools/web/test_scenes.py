@@ -41,8 +41,10 @@ def test_each_caption_is_visible_beside_a_chosen_node_and_the_end_is_marked(view
     browser.driver.get(address)
     browser.one("#scenes summary").click()
     browser.driver.find_element("link text", title).click()
-    browser.choose(".node[data-node='2']")
     assert browser.text("#title") == title
+    browser.go_to(0)  # While a scene plays, a change of members moves the nodes under a click.
+    browser.frame()
+    browser.choose(".node[data-node='2']")
 
     for at, caption in [record[1:3] for record in records if record[0] == "a" and record[3]]:
         browser.go_to(at + 1)
