@@ -10,7 +10,7 @@ import struct
 from collections.abc import Callable, Iterator
 
 import pytest
-from hypothesis import HealthCheck, assume, given, settings
+from hypothesis import HealthCheck, assume, example, given, settings
 from hypothesis import strategies as st
 
 from raft import requests as encode
@@ -18,12 +18,15 @@ from raft.consensus.constants import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.state import sessions
 from raft.wire.access import ADMIN as ADMIN_ROLE
 from raft.wire.access import OWNER, TRAILER_BYTES, credential
+from raft.wire.handshake import HELLO_BYTES
 from raft.wire.messages import (
     ADMIN,
     APPEND,
     APPEND_REPLY,
     COMMAND,
     DOUBT_REJECT,
+    HELLO,
+    MARK,
     MAX_NUMBER,
     MAX_PIECE,
     MAX_REQUEST,
@@ -288,10 +291,15 @@ def test_what_is_no_request_of_a_client_is_counted_and_changes_nothing(role: int
     mutations = Mutations(requests(target), sealed_request, TAG_BYTES)
     before = target.state()
 
+    def drops() -> int:
+        """As in a status: peers' hellos come to the same socket, and have their own counter."""
+        return target.node.service.dropped + target.node.greeter.forged
+
     @DETERMINISTIC
     @given(seed=st.integers(0), arbitrary=st.lists(st.binary(min_size=1, max_size=1600)))
+    @example(seed=0, arbitrary=[bytes((MARK, HELLO)) + bytes(HELLO_BYTES)])
     def feed(seed: int, arbitrary: list[bytes]) -> None:
-        dropped = target.node.service.dropped
+        dropped = drops()
         # with another challenge, or another number, they are sound ones: those are left out
         datagrams = [
             data for data in [*mutations.some(seed, 100), *arbitrary] if not is_sound(data, target)
@@ -299,7 +307,7 @@ def test_what_is_no_request_of_a_client_is_counted_and_changes_nothing(role: int
 
         target.take(datagrams, target.clients, target.node._hear_clients)
 
-        assert target.node.service.dropped == dropped + len(datagrams)
+        assert drops() == dropped + len(datagrams)
         assert target.state() == before
 
     feed()
