@@ -68,6 +68,8 @@ class Promises:
             self._number, self._number_at = record.number, now
         if is_on and not self._was_on and self._before:
             self._check_switch_on(now, record)
+        if is_on and record and record.result == "running":
+            self._note_at_pins(now, record.number)
         self._was_on, self._before = is_on, shown
         for number, line in shown["runs"]:
             self._check_line(now, number, line)
@@ -94,9 +96,12 @@ class Promises:
         if record.number in self._at_pins and before["badge"] == "interrupted":
             assert GOES_ON.search(before["activity"]), ("resumed unannounced", before)
             self.kept["resumption"] += 1
-        if record.number not in self._at_pins and record.number in self._starts:
-            self._starts[record.number][1] = now
-        self._at_pins.add(record.number)
+
+    def _note_at_pins(self, now, number):
+        """At any time while the pin is on, since a real site's record comes after the pin."""
+        if number not in self._at_pins and number in self._starts:
+            self._starts[number][1] = now
+        self._at_pins.add(number)
 
     def _check_line(self, now, number, line):
         if number and ENDED.search(line):
