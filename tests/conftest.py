@@ -26,6 +26,7 @@ LONGEST_FILES = (
     "tests/boards/on_boards/test_makefile.py",
     "tests/host_tools/client/test_client.py",
     "tests/host_tools/ops/test_problems.py",
+    "tests/host_tools/page/test_outages.py",  # In real time, which tests/processes would starve
     "tests/product/test_product.py",
 )
 # Failures of the paper's rules are reported first, since the others mostly follow from them.
