@@ -79,12 +79,12 @@ class Plan:
     def loan(self) -> int:
         """The smallest that will do, and up to the usual one so that no optional work has to wait.
 
-        One that costs nothing adds a step for the app's own use.
+        One that costs nothing adds a step for the app's own use, and room for the page's next
+        request beside the survey that the page has started.
         """
         ample = self.lacking + self.work.without_waiting - self.work.set_aside
-        wanted = max(
-            self.lacking, min(ample, self.usual_loan), min(ample + BLOCK_STEP, self.spare_loan)
-        )
+        generous = ample + BLOCK_STEP + self.work.footprints.get("page", 0)
+        wanted = max(self.lacking, min(ample, self.usual_loan), min(generous, self.spare_loan))
         return min((loan for loan in self.loans if loan >= wanted), default=self.loans[-1])
 
     @property
@@ -124,7 +124,9 @@ def for_board(board: Target, linked: int = 0, has_thread: bool = False) -> Plan:
     if board.is_client:  # Its app may need the radio's memory, so it borrows only Bluetooth's.
         loan = GAIN * (board.is_released and not board.uses_tls)
         loans = (*(one for one in _loans(plan, LARGEST_BLOCK) if one < loan), loan)
-        return replace(plan, loans=loans, usual_loan=loan, sure_loan=loan, min_kb=0, max_kb=0)
+        return replace(
+            plan, loans=loans, usual_loan=loan, sure_loan=loan, spare_loan=loan, min_kb=0, max_kb=0
+        )
     gain, in_flash = GAIN * board.is_released, IN_ROMFS * board.has_romfs
     plan = replace(plan, node=node - in_flash, heap=board.heap_bytes + gain, gain=gain)
     sure_block = IDF_BYTES + RELEASED_BYTES * board.is_released - plan.radio

@@ -44,6 +44,4 @@ def test_a_client_board_serves_the_page_and_the_view_shows_the_same(tmp_path):
             assert owner.control("seconds").get_property("value") == "200"
             owner.stop_the_run()
             owner.sees(".board[data-board='11']", "Pump, pin 26: off")
-            assert not client.events("failure")
-            # A board whose heap is in use replies 503, and the page repeats its request.
-            assert [error for error in browser.errors() if "status of 503" not in error] == []
+            assert not client.events("failure") and browser.errors() == []

@@ -1,16 +1,18 @@
 """The memory plan knows of all code that a running board can load."""
 
+from dataclasses import replace
 from unittest.mock import patch
 
 import pytest
 
+from host_tools.config.target import Target
 from host_tools.raftlib import limits, loader
 from host_tools.toolchain import building
 from host_tools.toolchain.firmware.linked_firmware import UNLOADED
 from host_tools.toolchain.firmware.module_names import file_of
 from host_tools.toolchain.memory import activities
 from host_tools.toolchain.memory.activities import LAST_MARGIN_BYTES, Work
-from host_tools.toolchain.memory.plan import Plan
+from host_tools.toolchain.memory.plan import Plan, for_board
 from tests.boards import pressure
 
 # The starter's board loads these only at its start or stop, after a failure, or never.
@@ -67,3 +69,19 @@ def test_a_verdict_gets_room_beside_a_resumed_run_as_far_as_the_usual_loan_goes(
     loans = {"loans": (0, 4000, 8000, 12_000), "usual_loan": 8000}
 
     assert Plan(heap=free, work=work, min_kb=0, max_kb=0, **loans).loan == loan
+
+
+def client_plan(**board):
+    """Without a loan, it has room for a survey or for the page, but not for both."""
+    bare = for_board(Target(is_client=True, has_page=True, **board))
+    work = Work({"survey": 9000, "page": 8000})
+    return replace(bare, node=bare.heap - work.set_aside, work=work)
+
+
+def test_bluetooths_memory_gives_a_client_board_room_for_the_page_beside_a_survey():
+    assert client_plan(is_released=True).reserve >= 9000 + 8000 + limits.MARGIN_BYTES
+
+
+@pytest.mark.parametrize("board", [{}, {"is_released": True, "uses_tls": True}])
+def test_a_client_board_takes_that_room_neither_from_its_radio_nor_from_tls(board):
+    assert client_plan(**board).loan == 0
